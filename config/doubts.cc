@@ -7,6 +7,7 @@
 
 #include "config/host.h"
 #include "config/text.h"
+#include "config/values.h"
 
 namespace kraken::config {
 namespace {
@@ -31,9 +32,8 @@ std::string shell_variable(std::string_view text) {
 
 /// What follows the option's name in a sentence; empty: nothing.
 std::string doubt_of_scalar(Kind kind, const std::string& text) {
-  if (kind == Kind::kDuration && text.size() <= 6 && text != "0" &&
-      text.find_first_not_of("0123456789") == std::string::npos)
-    return fmt::format("is {0} nanoseconds because it has no unit; did you mean {0}s?", text);
+  if (kind == Kind::kDuration && !doubt_of_duration(text).empty()) return doubt_of_duration(text);
+  if (kind == Kind::kBytes && !doubt_of_size(text).empty()) return doubt_of_size(text);
   if (!is_utf8(text)) return "is not valid UTF-8; save the file as UTF-8";
   if (std::ranges::any_of(kLookalikes, [&](std::string_view one) { return text.find(one) != std::string::npos; }))
     return fmt::format("is \"{}\", which contains a typographic quote or space; retype it in ASCII", text);

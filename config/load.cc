@@ -52,6 +52,8 @@ class Setter {
       if (option.path != path) continue;
       if (value.kind == Tree::Kind::kNull) return;  // an empty value leaves the default
       find_doubts(path, option.kind, value, doubts_);
+      if (const std::string months = doubt_of_months(value.scalar); option.kind == Kind::kDuration && !months.empty())
+        warnings_.push_back(fmt::format("{}: {}: {}", value.where(), key, months));
       if (auto set = option.set(config_, value); !set) {
         problems_.push_back(fmt::format("{}: {} {}", value.where(), path, set.error().detail));
       }

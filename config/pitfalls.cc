@@ -1,34 +1,26 @@
 #include "config/pitfalls.h"
 
-#include <re2/re2.h>
-
 #include <algorithm>
+#include <span>
 
 #include "config/host.h"
+#include "config/values.h"
 
 namespace kraken::config {
 namespace {
 
 /// The rest of a sentence that starts with the key; empty if the value is unremarkable.
 std::string rule_pitfall(const std::string& key, const std::string& value) {
-  static const RE2 months(R"(\s*(\d{1,4})\s*M\s*)");
-  static const RE2 glob_star(R"(((?:^|[^\\])[\w-])\*)");  // repeats one literal character
-  if (int count = 0;
-      (key.ends_with("_within") || key == "hold" || key == "grace") && RE2::FullMatch(value, months, &count))
-    return fmt::format("{0} is {1} minutes; write {2}d for {1} months, or {1}m for minutes", value, count, count * 30);
-  if (std::string meant = value;
-      (key == "tags" || key == "match") && RE2::GlobalReplace(&meant, glob_star, R"(\1.*)") > 0)
-    return fmt::format(
-        R"("{}" is a regular expression, in which * only repeats the preceding character; did you mean "{}"?)", value,
-        meant);
-  return {};
+  if (key.ends_with("_within")) return doubt_of_months(value);
+  return key == "tags" || key == "match" || key == "namespace" ? doubt_of_expression(value) : "";
 }
 
 void add_rule_pitfalls(const Tree& tree, std::vector<std::string>& out) {
   for (const Tree& item : tree.list) add_rule_pitfalls(item, out);
   for (const auto& [key, value] : tree.map) {
-    if (const std::string pitfall = rule_pitfall(key, value.scalar); !pitfall.empty())
-      out.push_back(fmt::format("{}: {}: {}", value.where(), key, pitfall));
+    for (const Tree& one : value.list.empty() ? std::span(&value, 1) : std::span(value.list))
+      if (const std::string pitfall = rule_pitfall(key, one.scalar); !pitfall.empty())
+        out.push_back(fmt::format("{}: {}: {}", one.where(), key, pitfall));
     add_rule_pitfalls(value, out);
   }
 }
@@ -53,7 +45,7 @@ void add_unreachable_backends(const std::vector<Backend>& backends, std::vector<
 
 std::vector<std::string> find_pitfalls(const Tree& tree, const NodeConfig& config) {
   std::vector<std::string> out;
-  for (const char* section : {"retention", "protect", "gc"})
+  for (const char* section : {"retention", "protect", "remotes", "backends", "origin", "build_index"})
     if (const Tree* rules = tree.find(section)) add_rule_pitfalls(*rules, out);
   bool has_backends = false;
   for (const auto* backends : {&config.backends, &config.origin.backends, &config.build_index.backends}) {

@@ -6,6 +6,7 @@
 #include <cmath>
 #include <limits>
 #include <numeric>
+#include <re2/re2.h>
 #include <utility>
 #include <vector>
 
@@ -142,6 +143,41 @@ Result<Duration> parse_duration(std::string_view text) {
   }
   if (empty || !rest.empty()) return fail(Code::kInvalidArgument, "\"{}\" is not a duration such as 5s, 300ms or 1h30m", text);
   return Duration(static_cast<std::int64_t>(sum));
+}
+
+std::string doubt_of_duration(std::string_view text) {
+  // Uber Kraken's files count nanoseconds, but in round numbers.
+  constexpr std::uint64_t kRound = 10'000'000;
+  if (parse_integer(text).value_or(0) % kRound == 0) return {};
+  return fmt::format("is {0} nanoseconds because it has no unit; did you mean {0}s?", trim(text));
+}
+
+std::string doubt_of_months(std::string_view text) {
+  text = trim(text);
+  const std::uint64_t count = text.ends_with('M') ? parse_integer(text.substr(0, text.size() - 1)).value_or(0) : 0;
+  if (count == 0 || count > 9999) return {};
+  return fmt::format("{0} is {1} minutes; write {2}d for {1} months, or {1}m for minutes", text, count, count * 30);
+}
+
+std::string doubt_of_size(std::string_view text) {
+  text = trim(text);
+  if (!text.contains('.') || text.find_first_not_of("0123456789.") != std::string_view::npos) return {};
+  return fmt::format("is {0} bytes because it has no unit; write a size such as {0}GB, or for a reserve a percentage such as 20%", text);
+}
+
+std::string doubt_of_expression(std::string_view text) {
+  static const RE2 star(R"(((?:^|[^\\])[\w/-])\*)");  // repeats one literal character
+  std::string meant(text);
+  if (RE2::GlobalReplace(&meant, star, R"(\1.*)") == 0) return {};
+  if (meant.contains('/') && !meant.starts_with('^')) meant.insert(0, "^");
+  return fmt::format(R"("{}" is a regular expression, in which * only repeats the preceding character; did you mean "{}"?)", text, meant);
+}
+
+Result<Duration> parse_period(std::string_view text) {
+  if (parse_integer(text).value_or(0) != 0)
+    return fail(Code::kInvalidArgument, "the period {0} needs a unit, as in {0}s or {0}d", trim(text));
+  if (const std::string doubt = doubt_of_months(text); !doubt.empty()) return fail(Code::kInvalidArgument, "{}", doubt);
+  return parse_duration(text);
 }
 
 Result<std::uint64_t> parse_bytes(std::string_view text) {

@@ -18,6 +18,13 @@ namespace kraken::config {
 Result<bool> parse_boolean(std::string_view text);
 Result<std::uint64_t> parse_integer(std::string_view text);
 Result<Duration> parse_duration(std::string_view text);
+/// For what has no files of earlier releases to read, such as a flag: a doubtful duration is an error.
+Result<Duration> parse_period(std::string_view text);
+/// Why a valid value was probably meant otherwise, to follow its name; empty if it is unremarkable.
+std::string doubt_of_duration(std::string_view text);  // it has no unit
+std::string doubt_of_months(std::string_view text);    // "6M" is minutes
+std::string doubt_of_size(std::string_view text);      // a fraction without a unit
+std::string doubt_of_expression(std::string_view text);  // a regular expression that is written like a shell's pattern
 Result<std::uint64_t> parse_bytes(std::string_view text);
 Result<std::uint64_t> parse_bits(std::string_view text);
 /// A size, or a percentage such as "20%".

@@ -49,6 +49,8 @@ void ClientOutcomes::record(const http::Operation& request, int status, const Re
                                          : fmt::format("HTTP {}: {}", status, error_message(end.error)));
   } else if (status >= 400 || end.client_failed) {
     operation.client_error.add();
+    const bool is_mirrored = request.mirror != http::Operation::Mirror::kNone || !request.registry.empty();
+    if (is_mirrored && route.action == Action::kReadManifest && (status == 403 || status == 404)) passed_on_.add();
   } else {
     operation.ok.add();
     operation.window.succeeded();

@@ -28,6 +28,9 @@ class ClientOutcomes {
   };
   Operation pulls_{"pull"};
   Operation pushes_{"push"};
+  metrics::Counter& passed_on_ = metrics::counter(
+      "kraken_mirror_passed_on_total",
+      "Requests for a manifest of another registry that were refused, so that the runtime asks that registry");
 };
 
 }  // namespace kraken::http

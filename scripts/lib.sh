@@ -16,11 +16,11 @@ KRAKEN_PACKAGES=("${KRAKEN_BUILD_PACKAGES[@]}" llvm-19 libclang-rt-19-dev libgte
 # For scripts/test without options.
 KRAKEN_RUNNER_PACKAGES=(libgtest-dev libgmock-dev python3-pytest python3-pytest-timeout python3-pytest-xdist python3-yaml rocksdb-tools)
 # For scripts/test --all.
-KRAKEN_TEST_PACKAGES=("${KRAKEN_RUNNER_PACKAGES[@]}" python3-markdown-it python3-selenium
+KRAKEN_TEST_PACKAGES=("${KRAKEN_RUNNER_PACKAGES[@]}" python3-jsonschema python3-markdown-it python3-selenium
   tinyproxy-bin libnss-wrapper redis-tools mariadb-server-core mariadb-client-core)
 # For scripts/test --full: linters, a browser, Prometheus, and the tools that build and test packages.
 KRAKEN_CHECK_PACKAGES=(clang-format-19 clang-tidy-19 debhelper rpm patchelf lintian systemd systemd-container dbus
-  shellcheck openssh-server sudo nginx libnginx-mod-stream chromium chromium-driver fonts-inter-variable prometheus)
+  shellcheck fish zsh openssh-server sudo nginx libnginx-mod-stream chromium chromium-driver fonts-inter-variable prometheus)
 # For scripts/test --long: container runtimes, and the contents of stand-in images.
 KRAKEN_LONG_PACKAGES=(docker.io containerd podman runc containernetworking-plugins iptables busybox-static debootstrap)
 

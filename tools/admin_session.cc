@@ -5,6 +5,7 @@
 #include <sstream>
 
 #include "src/admin/health/problems.h"
+#include "tools/image_names.h"
 
 namespace kraken::tools {
 
@@ -70,7 +71,7 @@ nlohmann::ordered_json AdminSession::document(std::string_view schema, const nlo
 }
 
 void AdminSession::print(std::string_view schema, const nlohmann::ordered_json& result, std::string_view text) const {
-  if (output != Output::kJson) return fmt::print("{}", text);
+  if (output != Output::kJson) return fmt::print("{}", with_pod_names(std::string(text)));
   fmt::print("{}\n", document(schema, result).dump(2));
 }
 

@@ -47,6 +47,7 @@ enum class Output { kTable, kJson };
 struct Invocation {
   Output output = Output::kTable;
   std::function<int()> run;
+  bool if_exists = false;  // what is not found counts as removed
 };
 
 /// The sections of `kraken --help`.
@@ -57,6 +58,7 @@ inline constexpr std::string_view kSetupGroup = "Set up and run", kContentGroup 
 /// Every subcommand, in the order of `kraken --help`.
 void add_commands(CLI::App& app, Invocation& invocation);
 
+void add_serve(CLI::App& app, Invocation& invocation);
 void add_node(CLI::App& app, Invocation& invocation);
 void add_agent(CLI::App& app, Invocation& invocation);
 void add_status(CLI::App& app, Invocation& invocation);
@@ -118,6 +120,6 @@ std::vector<std::string> rewrite_words(std::vector<std::string> words, std::stri
 std::vector<std::string> repair_words(std::vector<std::string> words);
 
 /// Rows of text with columns aligned; the first row is the head.
-std::string format_table(const std::vector<std::vector<std::string>>& rows);
+std::string format_table(std::vector<std::vector<std::string>> rows);
 
 }  // namespace kraken::tools

@@ -8,6 +8,7 @@
 namespace kraken::tools {
 
 void add_commands(CLI::App& app, Invocation& invocation) {
+  add_serve(app, invocation);
   add_node(app, invocation);
   add_agent(app, invocation);
   add_config(app, invocation);

@@ -16,10 +16,13 @@
 #include "src/base/build_info.h"
 #include "tools/command.h"
 #include "tools/access/credential_helper.h"
+#include "tools/conventions.h"
+#include "tools/image_names.h"
 
 namespace {
 
 constexpr const char* kFooter = R"(Start here:
+  kraken serve                         Try it on this machine
   kraken node  --config node.yaml      Run a cluster node
   kraken agent --config agent.yaml     Run an agent on each host that pulls images
   kraken status                        Show cluster health
@@ -121,6 +124,7 @@ int parse_and_run(int argc, char** argv) {
       return int{kExitOk};
     };
   });
+  apply_conventions(app, invocation);
   std::vector<std::string> words = repair_words(rewrite_words(std::vector<std::string>(argv + 1, argv + argc), "coh"));
   const std::string first = words.empty() ? "" : words.front();
   std::reverse(words.begin(), words.end());  // CLI11 takes them from the back
@@ -128,10 +132,14 @@ int parse_and_run(int argc, char** argv) {
     app.parse(std::move(words));
   } catch (const CLI::ParseError& e) {
     if (e.get_exit_code() == 0) return app.exit(e);  // help and version
+    if (const CLI::App& chosen = chosen_command(app); chosen.get_parent() != nullptr && chosen.get_require_subcommand_min() > 0)
+      fmt::print(stderr, "{}\n", chosen.help("kraken"));
     fmt::print(stderr, "kraken: {}\n", explain_usage(app, e, first));
     return kExitUsage;
   }
-  return invocation.run ? invocation.run() : int{kExitUsage};
+  translate_image_names(chosen_command(app));
+  const int code = invocation.run ? invocation.run() : int{kExitUsage};
+  return code == kExitNotFound && invocation.if_exists ? int{kExitOk} : code;
 }
 
 }  // namespace

@@ -160,32 +160,68 @@ void add_cases(const CLI::App& app, const std::string& path, Cases& cases) {
     std::vector<std::string> patterns;
     for (const std::string& name : option->get_lnames()) patterns.push_back(fmt::format("'{} --{}'", path, name));
     for (const std::string& name : option->get_snames()) patterns.push_back(fmt::format("'{} -{}'", path, name));
-    cases.values += fmt::format("    {}) words='{}' ;;\n", fmt::join(patterns, " | "), choices_of(*option, " "));
+    cases.values += fmt::format("    {}) choices='{}' ;;\n", fmt::join(patterns, " | "), choices_of(*option, " "));
   }
-  cases.commands += fmt::format("      '{}') path=$next ;;\n", path);
-  cases.words += fmt::format("        '{}') words='{}' ;;\n", path, fmt::join(follow, " "));
+  cases.commands += fmt::format("      '{}') command=$next ;;\n", path);
+  cases.words += fmt::format("        '{}') choices='{}' ;;\n", path, fmt::join(follow, " "));
   for (const CLI::App* below : commands_of(app)) add_cases(*below, path + " " + below->get_name(), cases);
 }
 
 constexpr const char* kCompletion = R"(# bash completion of kraken, written by `kraken completion`.
 _kraken() {{
-  local path=kraken next words= at
+  local command=kraken next choices= at
   for ((at = 1; at < COMP_CWORD; at++)); do
-    next="$path ${{COMP_WORDS[at]}}"
+    next="$command ${{COMP_WORDS[at]}}"
     case $next in
 {}    esac
   done
-  case "$path ${{COMP_WORDS[COMP_CWORD - 1]}}" in
+  case "$command ${{COMP_WORDS[COMP_CWORD - 1]}}" in
 {}    *)
-      case $path in
+      case $command in
 {}      esac ;;
   esac
-  COMPREPLY=($(compgen -W "$words" -- "${{COMP_WORDS[COMP_CWORD]}}"))
+  COMPREPLY=($(compgen -W "$choices" -- "${{COMP_WORDS[COMP_CWORD]}}"))
 }}
 complete -o default -F _kraken kraken
 )";
 
-int print_completion(const CLI::App& app) {
+/// Each word that may follow `path`, for fish.
+void print_fish(const CLI::App& app, const std::string& path) {
+  const std::string start = fmt::format("complete -c kraken -n '__kraken_at {}'", path);
+  for (const CLI::App* below : commands_of(app)) fmt::print("{} -f -a {}\n", start, below->get_name());
+  for (const CLI::Option* option : options_of(app)) {
+    if (option->get_lnames().empty()) continue;
+    const std::string choices = choices_of(*option, " ");
+    fmt::print("{} -l {}{}\n", start, option->get_lnames().front(),
+               !choices.empty()       ? fmt::format(" -x -a '{}'", choices)
+               : takes_value(*option) ? " -r"
+                                      : "");
+  }
+  for (const CLI::App* below : commands_of(app)) print_fish(*below, path + " " + below->get_name());
+}
+
+std::string paths_of(const CLI::App& app, const std::string& path) {
+  std::string paths = fmt::format(" '{}'", path);
+  for (const CLI::App* below : commands_of(app)) paths += paths_of(*below, path + " " + below->get_name());
+  return paths;
+}
+
+constexpr const char* kFishPath = R"(function __kraken_at
+    set -l at kraken
+    for word in (commandline -opc)[2..-1]
+        contains -- "$at $word"{} && set at "$at $word"
+    end
+    test "$at" = "$argv"
+end
+)";
+
+int print_completion(const CLI::App& app, const std::string& shell) {
+  if (shell == "fish") {
+    fmt::print(fmt::runtime(kFishPath), paths_of(app, "kraken"));
+    print_fish(app, "kraken");
+    return kExitOk;
+  }
+  if (shell == "zsh") fmt::print("autoload -Uz compinit bashcompinit && compinit && bashcompinit\n");
   Cases cases;
   add_cases(app, "kraken", cases);
   fmt::print(fmt::runtime(kCompletion), cases.commands, cases.values, cases.words);
@@ -203,9 +239,14 @@ void add_manual(CLI::App& app, Invocation& invocation) {
     invocation.run = [&app, markdown] { return *markdown ? print_markdown(app) : print_manual(app); };
   });
 
-  CLI::App* completion = add_command(app, "completion", "Print the bash completion script", kOtherGroup);
-  completion->footer("Example:\n  source <(kraken completion)");
-  completion->callback([&app, &invocation] { invocation.run = [&app] { return print_completion(app); }; });
+  CLI::App* completion = add_command(app, "completion", "Print the completion script for a shell", kOtherGroup);
+  auto shell = std::make_shared<std::string>("bash");
+  completion->add_option("shell", *shell, "Shell")
+      ->check(CLI::IsMember({"bash", "zsh", "fish"}))
+      ->capture_default_str();
+  completion->footer("Examples:\n  source <(kraken completion bash)\n  kraken completion fish | source");
+  completion->callback(
+      [&app, &invocation, shell] { invocation.run = [&app, shell] { return print_completion(app, *shell); }; });
 }
 
 }  // namespace kraken::tools

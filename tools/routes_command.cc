@@ -9,6 +9,7 @@
 #include "src/api/table.h"
 #include "src/base/json_fields.h"
 #include "tools/command.h"
+#include "tools/openapi.h"
 
 namespace kraken::tools {
 namespace {
@@ -100,8 +101,17 @@ void add_routes(CLI::App& app, Invocation& invocation) {
   CLI::App* command =
       add_command(app, "routes", "List the HTTP routes, with their default ports and permissions", kOtherGroup);
   add_output_option(*command, invocation);
-  command->footer("Example:\n  kraken routes | grep 15000");
-  command->callback([&invocation] { invocation.run = [&invocation] { return print_routes(invocation.output); }; });
+  const CLI::Option* openapi =
+      command->add_flag("--openapi")->description("Print an OpenAPI description of the routes that teams automate");
+  command->footer(
+      "Example:\n  kraken routes | grep 15000\n\nPort 5000 serves the routes of 15000, and 5003 those of 15003.");
+  command->callback([&invocation, openapi] {
+    invocation.run = [&invocation, openapi] {
+      if (openapi->count() == 0) return print_routes(invocation.output);
+      fmt::print("{}", openapi_document());
+      return int{kExitOk};
+    };
+  });
 }
 
 }  // namespace kraken::tools

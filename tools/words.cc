@@ -7,6 +7,7 @@
 #include "src/base/log.h"
 #include "src/base/printable.h"
 #include "tools/command.h"
+#include "tools/image_names.h"
 
 namespace kraken::tools {
 
@@ -29,7 +30,7 @@ int exit_code_at_start(const Error& error) { return error.code == Code::kUnsuppo
 int report(const Error& error, std::string_view what) {
   std::istringstream lines(what.empty() ? error.detail : fmt::format("{}: {}", what, error.detail));
   log::flush();  // the reason comes last
-  for (std::string line; std::getline(lines, line);) fmt::print(stderr, "kraken: {}\n", printable(line));
+  for (std::string line; std::getline(lines, line);) fmt::print(stderr, "kraken: {}\n", with_pod_names(printable(line)));
   return exit_code_of(error);
 }
 
@@ -61,7 +62,9 @@ std::vector<std::string> repair_words(std::vector<std::string> words) {
   return words;
 }
 
-std::string format_table(const std::vector<std::vector<std::string>>& rows) {
+std::string format_table(std::vector<std::vector<std::string>> rows) {
+  for (auto& row : rows)
+    for (std::string& cell : row) cell = with_pod_names(std::move(cell));
   std::vector<std::size_t> widths;
   for (const auto& row : rows) {
     widths.resize(std::max(widths.size(), row.size()));

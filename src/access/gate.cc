@@ -232,6 +232,10 @@ Realm Gate::realm(const Policy& policy) {
   return {policy.config.realm, tokens().service()};
 }
 
+bool Gate::administers_any(const Operation& operation) const {
+  return policy()->rules.allow_somewhere(read_caller(operation).subject, Verb::kAdmin);
+}
+
 bool Gate::has_issuer(std::string_view subject) const {
   return std::ranges::any_of(issuers(),
                              [&](const config::Issuer& one) { return subject.starts_with(subject_prefix(one)); });

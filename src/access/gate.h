@@ -54,6 +54,8 @@ class Gate {
   const Authenticator& authenticator() const { return authenticator_; }
   std::vector<config::Issuer> issuers() const { return policy()->config.issuers; }
   bool has_issuer(std::string_view subject) const;
+  /// Whether the caller of a permitted request administers some repository.
+  bool administers_any(const http::Operation& operation) const;
   /// Whether the subject gets groups from its issuer.
   bool has_issuer_groups(std::string_view subject) const;
   /// Whether the subject has a password, a robot token or an issuer.

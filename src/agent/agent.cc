@@ -29,6 +29,7 @@
 #include "src/agent/cache/storage.h"
 #include "src/agent/access/trust_follower.h"
 #include "src/api/table.h"
+#include "src/base/build_info.h"
 #include "src/base/json_fields.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
@@ -310,6 +311,19 @@ class Running final : public Agent {
     return said.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
   }
 
+  /// So that the cluster counts this agent once. A node that stays silent forgets it by itself.
+  net::Task<void> leave_other_nodes(std::string address, std::string node) {
+    constexpr int kTriesMax = 30;
+    const nlohmann::json said{{"name", name()}, {"address", address}, {"leaves", true}, {"except", node}};
+    std::vector<net::HostPort> silent;
+    for (int tries = 0; tries < kTriesMax && reports_to_ == node; ++tries) {
+      KR_CO_TRY(silent, co_await cluster_.tell_all(said.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace), std::move(silent)));
+      if (silent.empty()) break;
+      KR_CO_CHECK(co_await net::sleep_for(2s));
+    }
+    co_return Result<>();
+  }
+
   net::Task<void> presence_loop() {
     constexpr Backoff kRetry{1s, kPresence};
     std::uint32_t failures = 0;  // while the cluster is not there yet
@@ -327,6 +341,10 @@ class Running final : public Agent {
         KR_CO_CHECK(co_await cluster_.tell_all(presence(before, {}, true)));
       AgentHealth health = health_.report();
       health.policy = policy_.version();
+      health.version = build_version();
+      health.zone = config_.agent.zone;
+      health.peer_port = config_.agent.peer_port;
+      health.cache_bytes = storage_->cached_total();
       const auto told = co_await cluster_.tell(presence(address, seen.problem(), false, health), std::hash<std::string>{}(address));
       if (!told && told.error().code == Code::kCancelled) co_return std::unexpected(told.error());
       condition_.note_heartbeat(told ? nullptr : &told.error());
@@ -344,6 +362,11 @@ class Running final : public Agent {
       auto response = nlohmann::json::parse(told.value_or(""), nullptr, false);
       if (!response.is_object()) response = nlohmann::json::object();
       if (response["agents"].is_number_unsigned()) seeding_.set_fleet_size(response["agents"].get<std::size_t>());
+      if (response["node"].is_string()) {
+        const std::string node = response["node"];
+        if (const std::string before = std::exchange(reports_to_, node); !before.empty() && before != node)
+          scope_.spawn("agent.moved", leave_other_nodes(address, node));
+      }
       if (response["preheat"] == true) preheater_.wake(name(), address);
       const bool is_outdated = is_cluster_ready && response["ready"] != true;  // what was just reported
       is_cluster_ready = response["ready"] == true && seen.not_ready.empty();
@@ -386,6 +409,7 @@ class Running final : public Agent {
   Condition condition_;
   Preheater preheater_{cluster_, store_, blobs_, aliases_, scheduler_};
   std::string listed_as_;  // the address under which the cluster has this agent; on the loop of scope_, and after it has ended
+  std::string reports_to_;  // the label of the node that answered the last report; on the loop of scope_
   std::shared_ptr<ClientGuard> guard_;
   std::unique_ptr<http::Server> registry_;
   std::unique_ptr<http::Server> api_;

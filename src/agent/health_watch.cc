@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "src/base/abbreviate.h"
+#include "src/base/metric_values.h"
 #include "src/net/deadline.h"
 #include "src/net/dial.h"
 
@@ -16,6 +17,18 @@ constexpr Duration kUnreachableKept = std::chrono::minutes(15);
 
 std::uint32_t whole_seconds_since(MonotonicTime time) {
   return static_cast<std::uint32_t>((system_clock().monotonic() - time) / std::chrono::seconds(1));
+}
+
+PullTotals pull_totals() {
+  const auto sum = [](const char* name, const metrics::Labels& labels = {}) {
+    return static_cast<std::uint64_t>(metrics::sum_of(name, labels));
+  };
+  return {
+      .served = sum("kraken_client_requests_total", {{"operation", "pull"}, {"result", "ok"}}),
+      .failed = sum("kraken_client_requests_total", {{"operation", "pull"}, {"result", "failed"}}),
+      .passed_on = sum("kraken_mirror_passed_on_total"),
+      .peer_bytes = sum("kr_p2p_received_bytes_total", {{"from", "peer"}}),
+      .node_bytes = sum("kr_p2p_received_bytes_total", {{"from", "origin"}}) + sum("kraken_agent_node_bytes_total")};
 }
 
 }  // namespace
@@ -63,6 +76,11 @@ AgentHealth HealthWatch::report() const {
   health.traffic.peers = handshakes_.recent();
   for (const auto& [peer, failure] : unreachable())
     health.unreachable.push_back({peer.first, failure.error, peer.second, whole_seconds_since(failure.first)});
+  const PullTotals totals = pull_totals();
+  const std::scoped_lock lock(mutex_);
+  if (std::exchange(served_, totals.served) != totals.served) served_at_ = system_clock().monotonic();
+  health.last_pull_s = served_at_.transform(whole_seconds_since);
+  health.last_hour = last_hour_.sample(totals, system_clock().monotonic());
   return health;
 }
 
@@ -72,7 +90,8 @@ net::Task<void> HealthWatch::wait_for_next_report(AgentHealth sent, Duration int
     if (woken) wakes_seen_ = wakes_.version();
     if (woken || woken.error().code == Code::kCancelled) co_return woken;
     const AgentHealth now = report();
-    if (now.traffic.pulls.failed + now.traffic.peers.failed > 0 || now.unreachable.size() != sent.unreachable.size())
+    if (now.traffic.pulls.failed + now.traffic.peers.failed > 0 || now.unreachable.size() != sent.unreachable.size() ||
+        now.last_pull_s.has_value() != sent.last_pull_s.has_value())
       break;
   }
   co_return Result<>();

@@ -38,6 +38,9 @@ class HealthWatch {
   mutable std::mutex mutex_;  // guards the rest
   Unreachable unreachable_;
   std::optional<MonotonicTime> reached_at_;
+  mutable LastHour last_hour_;
+  mutable std::uint64_t served_ = 0;  // at the last report
+  mutable std::optional<MonotonicTime> served_at_;
 };
 
 }  // namespace kraken::agent

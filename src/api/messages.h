@@ -99,6 +99,12 @@ struct RepositorySize {
   }
 };
 
+/// What the cluster calls an image, a repository or a pattern that begins with a registry's host.
+struct StoredName {
+  std::string name{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(name) }
+};
+
 struct RepositoryContent {
   std::uint64_t tags = 0, untagged = 0;
   void fields(this auto& s, auto each) { KR_REQUIRED(tags, untagged) }

@@ -44,6 +44,7 @@ inline constexpr struct Catalog {
   Typed<Search, TagList> tags{read("/catalog/tags/<name...>")};
   Typed<Search, UntaggedList> untagged{read("/catalog/untagged/<name...>")};
   Typed<ByName, RepositorySize> size{read("/catalog/size/<name...>")};
+  Typed<ByName, StoredName> stored_name{admin(kGet, "/catalog/name", kToken, kClientPorts)};
   Typed<Change, TagHistory> history{read("/catalog/history/<tag...>")};
   Typed<Change, Tag> tag{read("/catalog/tag/<tag...>")},
       set_tag{{kPut, tag.path, kClientPorts, kMayPush, kSetTag, kAdministration}};

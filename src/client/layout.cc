@@ -1,6 +1,9 @@
 #include "src/client/layout.h"
 
+#include <map>
 #include <nlohmann/json.hpp>
+#include <ranges>
+#include <set>
 
 #include "src/base/file.h"
 #include "src/core/manifest.h"
@@ -13,22 +16,48 @@ using json = nlohmann::ordered_json;
 
 constexpr const char* kBlobDirectory = "blobs/sha256";
 
-/// The one image of a layout.
-Result<Digest> top_of(const fs::path& layout) {
+constexpr const char* kTagKey = "org.opencontainers.image.ref.name";
+constexpr const char* kNameKey = "io.containerd.image.name";
+constexpr std::size_t kAttachmentsMax = 10'000;
+
+/// The entries of index.json, each with a valid digest.
+Result<json> entries_of(const fs::path& layout) {
   const fs::path file = layout / "index.json";
   KR_TRY(const std::string text, file::read_all(file, kManifestBytesMax));
-  const json index = json::parse(text, nullptr, false);
-  if (!index.is_object() || !index.contains("manifests") || !index["manifests"].is_array() ||
-      index["manifests"].size() != 1) {
-    return fail(Code::kInvalidArgument, "{} must reference exactly one image; split it with skopeo copy",
-                file.string());
+  json index = json::parse(text, nullptr, false);
+  if (!index.is_object() || !index["manifests"].is_array())
+    return fail(Code::kInvalidArgument, "{} is not an image index", file.string());
+  for (json& entry : index["manifests"]) {
+    if (!entry.is_object() || !entry["digest"].is_string())
+      return fail(Code::kInvalidArgument, "{} references an image without a digest", file.string());
+    KR_CHECK(Digest::parse(entry["digest"].get<std::string>()));
   }
-  const json& only = index["manifests"][0];
-  if (!only.is_object() || !only.contains("digest") || !only["digest"].is_string()) {
-    return fail(Code::kInvalidArgument, "{} references an image without a digest", file.string());
-  }
-  return Digest::parse(only["digest"].get<std::string>());
+  return std::move(index["manifests"]);
 }
+
+std::string annotation_of(const json& entry, const char* key) {
+  const json::json_pointer at = json::json_pointer("/annotations") / key;
+  return entry.contains(at) && entry[at].is_string() ? entry[at].get<std::string>() : "";
+}
+
+/// Other tools write a whole name, with or without a host, in place of the tag.
+LayoutImage image_of(const json& entry) {
+  LayoutImage image{Digest::parse(entry["digest"].get<std::string>()).value(), "", annotation_of(entry, kTagKey)};
+  std::string name = image.tag.contains(':') ? image.tag : annotation_of(entry, kNameKey);
+  name = name.substr(0, name.find('@'));
+  if (const std::size_t colon = name.rfind(':');
+      colon != std::string::npos && name.find('/', colon) == std::string::npos) {
+    image.tag = name.substr(colon + 1);
+    name.resize(colon);
+  }
+  if (name.find(':') < name.find('/')) name.erase(0, name.find('/') + 1);
+  image.repository = name;
+  if (!TagName::parse(image.tag)) image.tag.clear();
+  return image;
+}
+
+/// As cosign names a signature, and clients the list of referrers.
+bool is_tag_of(const std::string& tag, const Digest& subject) { return tag.starts_with("sha256-" + subject.hex()); }
 
 /// A layout names what it has by SHA-256 alone.
 Result<Manifest> parse_manifest(const std::string& body) {
@@ -74,6 +103,80 @@ Result<Descriptor> pull_image(const Transfer& blobs, const std::string& referenc
   return Descriptor{.digest = digest, .size = body.size(), .media_type = manifest.media_type};
 }
 
+Result<Manifest> read_manifest(const fs::path& blobs, const Digest& digest) {
+  KR_TRY(const std::string body, file::read_all(blobs / digest.hex(), kManifestBytesMax));
+  return parse_manifest(body);
+}
+
+/// `root`, and every manifest that it lists.
+Result<std::vector<Digest>> manifests_below(const fs::path& blobs, const Digest& root) {
+  std::vector<Digest> all{root};
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    KR_TRY(const Manifest manifest, read_manifest(blobs, all[i]));
+    for (const Descriptor& part : manifest.references)
+      if (part.is_child() && std::ranges::count(all, part.digest) == 0) all.push_back(part.digest);
+  }
+  return all;
+}
+
+json entry_for(const Descriptor& manifest, const Repository& repository, const std::string& tag) {
+  json entry{{"mediaType", manifest.media_type}, {"digest", manifest.digest.str()}, {"size", manifest.size}};
+  if (!tag.empty()) entry["annotations"] = {{kTagKey, tag}, {kNameKey, repository.str() + ":" + tag}};
+  return entry;
+}
+
+/// The body, and the Link header.
+net::Task<std::pair<std::string, std::string>> get_page(Registry& registry, std::string path) {
+  KR_CO_TRY(auto response, co_await registry.send(registry.request(http::Method::kGet, path), "the referrers"));
+  KR_CO_TRY(std::string body, co_await response.read_all(kManifestBytesMax));
+  co_return std::pair(std::move(body), std::string(response.headers.first("Link")));
+}
+
+/// The digests of its referrers, and its tags by cosign's convention.
+Result<std::vector<std::string>> attachments_of(Registry& registry, const Digest& subject) {
+  std::vector<std::string> found;
+  std::vector<std::string> suffixes{".sig", ".att", ".sbom"};
+  for (std::string path = "referrers/" + subject.str(); !path.empty() && found.size() <= kAttachmentsMax;) {
+    const auto page = registry.run(get_page(registry, path));
+    if (!page && page.error().code == Code::kNotFound) {  // it lacks the API
+      suffixes.emplace_back();
+      break;
+    }
+    KR_CHECK(page);
+    const auto& [body, link] = *page;
+    KR_TRY(const Manifest list, Manifest::parse(body, media_type::kOciIndex));
+    for (const Descriptor& referrer : list.references) found.push_back(referrer.digest.str());
+    path = link.starts_with('<') && !list.references.empty() ? link.substr(1, link.find('>') - 1) : "";
+  }
+  for (const std::string& suffix : suffixes) {
+    const std::string tag = "sha256-" + subject.hex() + suffix;
+    auto head = registry.request(http::Method::kHead, "manifests/" + tag);
+    head.headers.set("Accept", "*/*");
+    const auto there = registry.run(registry.call(std::move(head), tag));
+    if (there) found.push_back(tag);
+    if (!there && there.error().code != Code::kNotFound) return std::unexpected(there.error());
+  }
+  return found;
+}
+
+/// Also what is attached to its platforms, and to its attachments.
+Result<> pull_attachments(const Transfer& blobs, const Digest& image, json& entries) {
+  KR_TRY(std::vector<Digest> subjects, manifests_below(blobs.root, image));
+  for (std::size_t i = 0; i < subjects.size(); ++i) {
+    if (subjects.size() > kAttachmentsMax) return fail(Code::kTooLarge, "it has more than {} of them", kAttachmentsMax);
+    blobs.observer.step("the list of signatures");
+    KR_TRY(const auto references, attachments_of(blobs.registry, subjects[i]));
+    for (const std::string& reference : references) {
+      KR_TRY(const Descriptor one, pull_image(blobs, reference, 0));
+      const bool is_new = std::ranges::count(subjects, one.digest) == 0;
+      if (is_new) subjects.push_back(one.digest);
+      if (is_new || !reference.contains(':'))
+        entries.push_back(entry_for(one, blobs.registry.repository(), reference.contains(':') ? "" : reference));
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 bool is_layout(const fs::path& directory) {
@@ -82,19 +185,94 @@ bool is_layout(const fs::path& directory) {
          (fs::exists(directory / "index.json", absent) && fs::exists(directory / kBlobDirectory, absent));
 }
 
-Result<Digest> push_layout(Transfer transfer, const std::string& reference) {
-  KR_TRY(const Digest top, top_of(transfer.root));
-  transfer.root /= kBlobDirectory;
-  KR_CHECK(push_image(transfer, top, reference, 0));
-  return top;
+Result<std::vector<LayoutImage>> images_in(const fs::path& layout) {
+  KR_TRY(const json entries, entries_of(layout));
+  std::vector<LayoutImage> images;
+  std::set<Digest> present;
+  std::set<Digest> listed;
+  for (const json& entry : entries) {
+    const LayoutImage& image = images.emplace_back(image_of(entry));
+    KR_TRY(const auto manifests, manifests_below(layout / kBlobDirectory, image.digest));
+    present.insert(manifests.begin(), manifests.end());
+    listed.insert(manifests.begin() + 1, manifests.end());
+  }
+  std::erase_if(images, [&](const LayoutImage& one) {
+    if (!one.tag.empty()) return std::ranges::any_of(present, std::bind_front(is_tag_of, one.tag));
+    const auto manifest = read_manifest(layout / kBlobDirectory, one.digest);
+    return listed.contains(one.digest) ||
+           (manifest && manifest->subject && present.contains(manifest->subject->digest));
+  });
+  if (images.empty()) return fail(Code::kInvalidArgument, "{} references no image", (layout / "index.json").string());
+  return images;
 }
 
-Result<Digest> pull_layout(Transfer transfer, const std::string& reference) {
+Result<> push_layout_image(Transfer transfer, const Digest& image, const std::string& reference) {
+  KR_TRY(const json entries, entries_of(transfer.root));
+  transfer.root /= kBlobDirectory;
+  KR_TRY(std::vector<Digest> subjects, manifests_below(transfer.root, image));
+  std::multimap<Digest, LayoutImage> attached;  // by subject
+  for (const json& entry : entries) {
+    const LayoutImage one = image_of(entry);
+    KR_TRY(const Manifest manifest, read_manifest(transfer.root, one.digest));
+    const auto named =
+        one.tag.starts_with("sha256-") ? Digest::from_hex(one.tag.substr(7, 64)) : fail(Code::kNotFound, "");
+    if (named) attached.emplace(*named, one);
+    if (!named && manifest.subject) attached.emplace(manifest.subject->digest, LayoutImage{one.digest, "", ""});
+  }
+  // The tag comes last, so that no admission controller finds the image without its signature.
+  if (!attached.empty()) KR_CHECK(push_image(transfer, image, image.str(), 0));
+  for (std::size_t i = 0; i < subjects.size(); ++i) {
+    for (auto next = attached.extract(subjects[i]); next; next = attached.extract(subjects[i])) {
+      const LayoutImage& one = next.mapped();
+      KR_CHECK(push_image(transfer, one.digest, one.tag.empty() ? one.digest.str() : one.tag, 0));
+      subjects.push_back(one.digest);
+    }
+  }
+  return push_image(transfer, image, reference, 0);
+}
+
+Result<Digest> push_layout(Transfer transfer, const std::string& reference) {
+  KR_TRY(const auto images, images_in(transfer.root));
+  const std::string destination = "/" + transfer.registry.repository().str();
+  const auto likeness = [&](const LayoutImage& one) {
+    const bool is_named = !one.repository.empty() && destination.ends_with("/" + one.repository);
+    return std::tuple(one.digest.str() == reference, is_named, one.tag == reference);
+  };
+  const LayoutImage chosen = std::ranges::max(images | std::views::reverse, {}, likeness);
+  const auto [is_digest, is_named, is_tagged] = likeness(chosen);
+  if (images.size() > 1 && !is_digest && !(is_tagged && (is_named || chosen.repository.empty())))
+    transfer.observer.note(
+        fmt::format("none of the layout's {} images has that name; pushing {}:{} ({}). --all pushes them all",
+                    images.size(), chosen.repository, chosen.tag, chosen.digest.str()));
+  KR_CHECK(push_layout_image(transfer, chosen.digest, reference));
+  return chosen.digest;
+}
+
+Result<Digest> pull_layout(Transfer transfer, const std::string& reference, bool with_attachments) {
   const fs::path layout = std::exchange(transfer.root, transfer.root / kBlobDirectory);
   KR_TRY(const Descriptor top, pull_image(transfer, reference, 0));
-  json image{{"mediaType", top.media_type}, {"digest", top.digest.str()}, {"size", top.size}};
-  if (!reference.starts_with("sha256:")) image["annotations"]["org.opencontainers.image.ref.name"] = reference;
-  const json index{{"schemaVersion", 2}, {"mediaType", media_type::kOciIndex}, {"manifests", json::array({image})}};
+  const Repository& repository = transfer.registry.repository();
+  json added = json::array({entry_for(top, repository, reference.contains(':') ? "" : reference)});
+  if (reference.contains(':')) added[0]["annotations"][kNameKey] = repository.str() + "@" + reference;
+  if (const auto pulled = with_attachments ? pull_attachments(transfer, top.digest, added) : Result<>(); !pulled)
+    transfer.observer.note("warning: the layout may lack signatures or other attachments: " + pulled.error().detail);
+
+  KR_TRY(const UniqueFd lock, transfer.lock());
+  json entries = json::array();
+  if (std::error_code absent; fs::exists(layout / "index.json", absent)) {
+    KR_TRY(const json before, entries_of(layout));
+    for (const json& entry : before) {
+      const LayoutImage old = image_of(entry);
+      const auto replaces = [&](const json& other) {
+        const LayoutImage one = image_of(other);
+        return one.tag == old.tag && (old.repository.empty() || one.repository == old.repository) &&
+               (!one.tag.empty() || one.digest == old.digest);
+      };
+      if (std::ranges::none_of(added, replaces)) entries.push_back(entry);
+    }
+  }
+  entries.insert(entries.end(), added.begin(), added.end());
+  const json index{{"schemaVersion", 2}, {"mediaType", media_type::kOciIndex}, {"manifests", entries}};
   KR_CHECK(file::replace(layout / "index.json", index.dump(2) + "\n"));
   KR_CHECK(file::replace(layout / "oci-layout", "{\"imageLayoutVersion\": \"1.0.0\"}\n"));
   return top.digest;

@@ -10,8 +10,10 @@ namespace kraken::client {
 Error error_of(int status, std::string_view body, std::string_view what) {
   // http/admission.cc answers plain HTTP this way, and the CLI sends that when it has no CA.
   if (status == 400 && body.find("this port speaks TLS") != std::string::npos)
-    return {Code::kDenied,
-            fmt::format("{} requires TLS, but no CA is configured; set KRAKEN_CA to the CA certificate file", what)};
+    return {
+        Code::kDenied,
+        fmt::format("{} requires TLS, but no CA is configured; pass --ca or set KRAKEN_CA to the CA certificate file",
+                    what)};
   const std::string_view remedy =
       status == 401 && body.contains("authentication required") ? "; run `kraken login`, or set KRAKEN_CERT" : "";
   const auto json = nlohmann::json::parse(body, nullptr, false);

@@ -15,6 +15,21 @@ bool contains_ignoring_case(const std::string& text, const std::string& part) {
   return part.empty() || !std::ranges::search(text, part, {}, lower, lower).empty();
 }
 
+nlohmann::ordered_json row_of(const admin::AgentSeen& agent, const std::string& node) {
+  const double heard = std::chrono::duration<double>(agent.heard).count();
+  nlohmann::ordered_json row{{"name", agent.name},
+                             {"address", agent.address},
+                             {"node", node},
+                             {"problem", agent.problem},
+                             {"heard_seconds", heard}};
+  if (!agent.health || agent.health->version.empty()) return row;
+  row.update({{"version", agent.health->version},
+              {"zone", agent.health->zone},
+              {"cache_bytes", agent.health->cache_bytes.value_or(0)}});
+  if (agent.health->last_pull_s) row["last_pull_seconds"] = heard + *agent.health->last_pull_s;
+  return row;
+}
+
 }  // namespace
 
 using json = nlohmann::ordered_json;
@@ -26,12 +41,7 @@ json find_agents(std::vector<admin::AgentSeen> agents, const std::string& node, 
   json rows = json::array();
   for (const bool is_healthy : {false, true})
     for (const admin::AgentSeen& agent : agents)
-      if (agent.problem.empty() == is_healthy && rows.size() < kListedMax)
-        rows.push_back({{"name", agent.name},
-                        {"address", agent.address},
-                        {"node", node},
-                        {"problem", agent.problem},
-                        {"heard_seconds", std::chrono::duration<double>(agent.heard).count()}});
+      if (agent.problem.empty() == is_healthy && rows.size() < kListedMax) rows.push_back(row_of(agent, node));
   return {{"agents", rows}, {"omitted", agents.size() - rows.size()}};
 }
 

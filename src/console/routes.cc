@@ -43,6 +43,7 @@ net::Task<void> get_session(const Deps& deps, Exchange& exchange) {
   const bool is_admin_port = request.route.ports.has(api::kAdminPort);
   return api::reply(exchange, json{{"subject", request.subject.name.empty() ? json() : json(request.subject.name)},
                                    {"admin", is_admin_port && may(request, http::Verb::kAdmin, http::kEveryRepository)},
+                                   {"team_admin", deps.administers_any && deps.administers_any(request)},
                                    {"node", deps.status.self},
                                    {"version", build_version()},
                                    {"registry_port", is_admin_port ? deps.registry_port : 0}});

@@ -3,6 +3,8 @@
 // Threads: handlers run on any loop. What Deps points to outlives the server.
 
 #include <cstdint>
+#include <functional>
+#include <string>
 
 #include "src/admin/health/status.h"
 #include "src/console/image.h"
@@ -15,6 +17,7 @@ struct Deps {
   ImageSources images;
   const RateHistory* rates = nullptr;
   std::uint16_t registry_port = 0;
+  std::function<bool(const http::RequestHead&)> administers_any = nullptr;  // some repository
 };
 
 void add_routes(http::Router& router, Deps deps);

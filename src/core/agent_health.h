@@ -2,8 +2,10 @@
 // What an agent's clients and peers experience: "health" in its report to a node (src/tracker/agents.h).
 // Threads: plain values.
 
+#include <optional>
 #include <vector>
 
+#include "src/base/last_hour.h"
 #include "src/base/outcomes.h"
 
 namespace kraken {
@@ -22,7 +24,15 @@ struct AgentHealth {
   Traffic traffic{};
   std::vector<UnreachablePeer> unreachable{};  // empty while any peer is reachable
   std::string policy{};                        // the version of the AgentPolicy that it enforces
-  void fields(this auto& s, auto each) { KR_REQUIRED(uptime_s, traffic) KR_SPARSE(unreachable) KR_SPARSE(policy) }
+  std::string version{}, zone{};
+  std::uint16_t peer_port = 0;
+  std::optional<std::uint64_t> cache_bytes{};
+  std::optional<std::uint32_t> last_pull_s{};  // ago
+  std::optional<PullTotals> last_hour{};
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(uptime_s, traffic)
+    KR_SPARSE(unreachable, policy, version, zone, peer_port, cache_bytes, last_pull_s, last_hour)
+  }
 };
 
 }  // namespace kraken

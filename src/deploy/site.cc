@@ -119,6 +119,8 @@ Result<> check_value(ValueType type, const std::string& value) {
     KR_CHECK(config::parse_disk_amount(value));
   } else if (type == kSize || type == kDiskAmount) {
     KR_TRY(const std::uint64_t bytes, config::parse_bytes(value));
+    if (const std::string doubt = config::doubt_of_size(value); !doubt.empty())
+      return fail(Code::kInvalidArgument, "the value {}", doubt);
     if (bytes > 0 && bytes < 1'000'000 && std::isdigit(static_cast<unsigned char>(value.back())) != 0)
       return fail(Code::kInvalidArgument, "{0} needs a unit, as in {0}GB", value);
   }

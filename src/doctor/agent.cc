@@ -53,6 +53,11 @@ void check_cluster(const config::AgentConfig& config, Remote& remote, Findings& 
     if (answering == kHostsAsked) break;
     const auto there = remote.accepts(node, kAsk);
     if (there) ++answering;
+    // The nodes do not tell an agent their peer port, so it is known only where their ports are the usual ones.
+    if (const config::NodeConfig usual; there && node.port == usual.tracker.port)
+      if (const auto peer = remote.accepts({node.host, usual.origin.peer_port}, kAsk); !peer)
+        findings.bad("peer port",
+                     fmt::format("{}; open that port, or layers come slowly over HTTP", peer.error().detail));
     there ? findings.good("cluster.hosts", fmt::format("{} is reachable on port {}", node.host, node.port))
           : findings.note("cluster.hosts", fmt::format("{}; start that node, or open the port", there.error().detail));
   }

@@ -63,6 +63,25 @@ class Node {
     if (!whole) return findings_.bad("cluster", whole.error().detail);
     if (whole->problems.empty()) findings_.good("cluster", "no node reports a problem");
     for (const admin::Problem& problem : whole->problems) add_problem(problem, status->label);
+    check_peer_ports(whole->agents);
+  }
+
+  void check_peer_ports(const std::vector<admin::AgentStatus>& agents) {
+    constexpr std::size_t kDialledMax = 8;
+    std::size_t open = 0;
+    std::vector<std::string> closed;
+    for (const admin::AgentStatus& agent : agents) {
+      if (agent.peer_port == 0 || agent.is_overdue() || open + closed.size() == kDialledMax) continue;
+      const auto there = remote_.accepts({agent.address, agent.peer_port}, kAsk);
+      if (there) ++open;
+      if (!there) closed.push_back(fmt::format("agent {}: {}", agent.name, there.error().detail));
+    }
+    if (open > 0 && closed.empty())
+      findings_.good("peer port", fmt::format("open on the {} agents that were tried", open));
+    // A firewall may admit only other agents, which this host cannot tell from one that admits nobody.
+    for (const std::string& agent : closed)
+      open > 0 ? findings_.bad("peer port", agent + "; open that port, as on the other agents")
+               : findings_.note("peer port", agent + "; check that it is open between the agents");
   }
 
   void add_problem(const admin::Problem& problem, const std::string& own) {

@@ -11,6 +11,7 @@ ExternalServices::ExternalServices(Runtime& runtime)
   if (configured.empty() && runtime.config.registry.names.empty() && runtime.config.registry.mirrors.empty()) return;
   backends = std::make_unique<backend::Backends>(std::move(configured));
   backend_health = std::make_unique<backend::HealthProbe>(*backends);
+  upstreams = std::make_unique<backend::UpstreamWatch>(*backends);
 }
 
 }  // namespace kraken::node

@@ -9,6 +9,7 @@
 #include "src/remotes/remotes.h"
 #include "storage/backend/backends.h"
 #include "storage/backend/health_probe.h"
+#include "storage/backend/upstream_watch.h"
 
 namespace kraken::node {
 
@@ -18,6 +19,7 @@ struct ExternalServices {
   std::unique_ptr<http::Client> client;
   std::unique_ptr<backend::Backends> backends;           // null if none is configured
   std::unique_ptr<backend::HealthProbe> backend_health;  // null without backends
+  std::unique_ptr<backend::UpstreamWatch> upstreams;     // null without backends
   std::unique_ptr<const remotes::Remotes> remotes;
   std::unique_ptr<const remotes::Endpoints> endpoints;
   remotes::Conflicts conflicts;

@@ -140,13 +140,15 @@ void Health::add_content_problems(admin::Condition& out) const {
   for (const auto* remotes : {&config_.remotes, &config_.build_index.remotes})
     for (const config::Remote& remote : *remotes) add("remote", remote.name, remote.wrong);
   if (!external_.backends) return;
+  std::map<std::string, std::string> unusable = external_.upstreams->problems();
   for (const auto& [place, failure] : external_.backends->setup_failures()) {
     if (place->is_written) {
       out.backends.emplace(place->name, failure);
     } else {
-      add("backend", place->name, {failure});
+      unusable[place->name] = failure;
     }
   }
+  for (const auto& [name, problem] : unusable) add("backend", name, {problem});
 }
 
 std::map<std::string, std::string> Health::settings() const {

@@ -104,7 +104,8 @@ void Servers::add_admin_routes(http::Router& router) {
   console::add_routes(router, {.status = status_,
                                .images = {metadata_.client.get(), storage_.content.get(), registry_referrers_.get()},
                                .rates = &rates_,
-                               .registry_port = config_.proxy.port});
+                               .registry_port = config_.proxy.port,
+                               .administers_any = [this](const http::RequestHead& head) { return runtime_.gate && runtime_.gate->administers_any(head); }});
   admin::add_status_routes(router, status_);
   admin::TaskDeps tasks{.metadata = metadata_.client.get(), .repair = jobs_.backend_repair.get(), .runner = jobs_.runner.get()};
   if (jobs_.write_back) tasks.backend_of = [this](const metadata::state::TaskRow& row) { return jobs_.write_back->backend_of(row); };
@@ -188,6 +189,7 @@ void Servers::add_role_routes(http::Router& router) {
     if (head.certificate) joining_->observe(*head.certificate);
     tracker::ClusterInfo info;
     info.id = metadata_.cluster_id();
+    info.node = runtime_.label;
     info.has_preheat = preheat_->has_work();
     info.is_ready = health_.not_ready().empty();
     if (info.is_ready || metadata_.groups->not_ready().empty()) info.policy = metadata_.teams->agent_policy();

@@ -5,6 +5,9 @@
 #include "config/host.h"
 #include "config/registry_name.h"
 #include "http/router.h"
+#include "src/api/binder.h"
+#include "src/api/messages.h"
+#include "src/api/teams.h"
 #include "src/api/uber.h"
 #include "src/base/log.h"
 #include "storage/backend/factory.h"
@@ -57,6 +60,27 @@ net::Task<std::optional<Repository>> Mirrors::find(std::string host, Repository 
   co_return std::nullopt;
 }
 
+std::string Mirrors::stored_name(const std::string& name) const {
+  const std::size_t slash = name.find('/');
+  if (slash == std::string::npos) return name;
+  const std::string host = backend::canonical_host(name.substr(0, slash));
+  std::string rest = name.substr(slash + 1);
+  std::string sample = rest.substr(0, rest.find_first_of(":@"));
+  if (host == backend::canonical_host("docker.io") && sample.find_first_of("/*") == std::string::npos) {
+    rest.insert(0, "library/");
+    sample.insert(0, "library/");
+  }
+  std::ranges::replace(sample, '*', 'x');
+  const auto repository = Repository::parse(sample);
+  if (repository && backends_ != nullptr) {
+    if (const auto local = backends_->mirror_of(host, *repository).value_or(std::nullopt))
+      return local->str().substr(0, local->str().size() - sample.size()) + rest;
+  }
+  const std::scoped_lock lock(mutex_);
+  if (own_names().contains(host)) return name.substr(slash + 1);
+  return name;
+}
+
 std::string Mirrors::describe() const {
   const std::scoped_lock lock(mutex_);
   std::set<std::string> listed(settings_.names.begin(), settings_.names.end());
@@ -69,6 +93,9 @@ std::string Mirrors::describe() const {
 }
 
 void add_registries_route(http::Router& router, const Mirrors& mirrors) {
+  const api::Binder serve(router, std::cref(mirrors));
+  serve(api::kCatalog.stored_name,
+        [](const Mirrors& all, const api::ByName& asked) { return api::StoredName{all.stored_name(asked.name)}; });
   router.add(api::kBuildIndex.registries, [&mirrors](http::Exchange& exchange) {
     return exchange.reply(200, {{"Content-Type", "application/json"}}, mirrors.describe());
   });

@@ -18,6 +18,8 @@ class Mirrors final : public registry::Mirrors {
 
   void reload(const config::NodeConfig::Registry& settings);
   net::Task<std::optional<Repository>> find(std::string host, Repository repository) override;
+  /// Of HOST/REPOSITORY, with any tag, digest or wildcards. As it is, unless HOST is an upstream or this cluster.
+  std::string stored_name(const std::string& name) const;
   /// The JSON of GET /registries (docs/reference/http-api.md).
   std::string describe() const;
 

@@ -5,6 +5,7 @@
 #include "config/shared_secret.h"
 #include "src/admin/cluster/repair.h"
 #include "src/admin/health/monitor.h"
+#include "src/base/metric_values.h"
 #include "src/blobs/receiving/uploads.h"
 #include "src/registry/answers.h"
 
@@ -93,6 +94,12 @@ admin::StatusDeps Servers::status_deps() {
     return seen;
   };
   status.traffic = [this] { return outcomes_.recent(); };
+  status.last_hour = [this] {
+    const std::scoped_lock lock(last_hour_mutex_);
+    return last_hour_.sample(
+        {.upstream_bytes = static_cast<std::uint64_t>(metrics::sum_of("kraken_blobs_refreshed_bytes_total"))},
+        system_clock().monotonic());
+  };
   status.uploads = [this] { return storage_.blobs->uploads.active(); };
   status.pull_secrets = [this] { return metadata_.teams->pull_secrets.counts(); };
   status.repair = [this] { return admin::repair_status(*jobs_.repair, *jobs_.scrubber, *jobs_.hash_scrubber); };

@@ -8,6 +8,7 @@
 #include "http/client_outcomes.h"
 #include "http/server.h"
 #include "src/access/joining.h"
+#include "src/base/last_hour.h"
 #include "src/build_index/store.h"
 #include "src/console/rates.h"
 #include "src/node/health.h"
@@ -61,6 +62,8 @@ class Servers {
   Swarm& swarm_;
   Health& health_;
   const config::NodeConfig& config_ = runtime_.config;
+  std::mutex last_hour_mutex_;
+  LastHour last_hour_;
   const http::Limits http_limits_ = http::limits_of(config_.http);  // one body budget for all ports
   mutable std::mutex install_mutex_;
   config::NodeConfig::Install install_ = config_.install;

@@ -81,6 +81,7 @@ void Storage::start() {
   runtime_.watching->spawn("node.upgrade", watch_upgrade());
   if (importer) importer->start();
   if (external_.backend_health) runtime_.watching->spawn("node.backends", external_.backend_health->run());
+  if (external_.upstreams) runtime_.watching->spawn("node.upstreams", external_.upstreams->run());
 }
 
 void Storage::stop() {

@@ -13,6 +13,9 @@ using namespace api;
 
 /// For who opens the address in a browser, and for load balancers that look whether "/" is there.
 net::Task<> root(http::Exchange& exchange) {
+  if (const auto& request = exchange.request(); request.route.ports.has(http::Port::kRegistryPort) && request.headers.first("Accept").contains("text/html"))
+    return exchange.reply(200, {{"Content-Type", "text/html; charset=utf-8"}},
+                          "<!doctype html><title>Kraken</title><p>This is a container registry. <a href=\"/console\">Browse its images</a>.\n");
   http::Headers headers{{"Content-Type", "text/plain; charset=utf-8"}};
   return exchange.reply(200, std::move(headers), "This is a container registry: docker pull <this address>/<name>:<tag>. The API is at /v2/.\n");
 }

@@ -30,7 +30,7 @@ Result<std::string> robot_name(std::string name) {
 Result<std::chrono::seconds> period_of(const std::string& text, const char* key, std::chrono::seconds fallback,
                                        std::chrono::seconds least) {
   if (text.empty()) return fallback;
-  KR_TRY(const Duration period, config::parse_duration(text));
+  KR_TRY(const Duration period, config::parse_period(text));
   if (period < least || period > kLifetimeMax)
     return fail(Code::kInvalidArgument, "{} must be from {}s to {}d", key, least.count(), kLifetimeMax.count());
   return std::chrono::ceil<std::chrono::seconds>(period);

@@ -18,8 +18,9 @@ constexpr std::uint64_t kNewestMax = 1'000'000;
 
 Result<std::uint64_t> seconds_of(const std::string& text, const char* name) {
   if (text.empty()) return 0;
-  const auto period = config::parse_duration(text);
-  if (!period || *period < std::chrono::seconds(1) || *period > std::chrono::days(36500))
+  const auto period = config::parse_period(text);
+  if (!period) return std::unexpected(period.error().within(name));
+  if (*period < std::chrono::seconds(1) || *period > std::chrono::days(36500))
     return fail(Code::kInvalidArgument, "{}: \"{:.40}\" is not a period such as 12h or 30d", name, text);
   return static_cast<std::uint64_t>(*period / std::chrono::seconds(1));
 }
@@ -52,7 +53,7 @@ net::Task<Applied> set_retention(Context& context, const RequestHead& head, api:
   if (rules.size() >= kRetentionRulesMax && std::ranges::count(rules, row, &metadata::Setting::name) == 0)
     co_return fail(Code::kTooLarge, "the cluster has {} retention rules; remove some", kRetentionRulesMax);
   KR_CO_CHECK(co_await context.metadata.settings().put(row, rule));
-  co_return co_await await_nodes(context, row);
+  co_return co_await await_nodes(context, row, {.warning = config::doubt_of_expression(request.tags)});
 }
 
 net::Task<tasks::StoredRetentions> list_retention(Context& context, const RequestHead& head) {

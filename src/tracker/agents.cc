@@ -38,7 +38,14 @@ Result<std::shared_ptr<const AgentHealth>> health_in(std::string_view json, cons
   const auto said = parse_message<HealthEnvelope>(json);
   if (!said) return fail(Code::kInvalidArgument, "invalid agent report: {}", said.error().detail);
   if (!said->health) return nullptr;
-  AgentHealth health{.uptime_s = said->health->uptime_s, .policy = printable(said->health->policy.substr(0, 64))};
+  AgentHealth health{.uptime_s = said->health->uptime_s,
+                     .policy = printable(said->health->policy.substr(0, 64)),
+                     .version = printable(said->health->version.substr(0, 64)),
+                     .zone = printable(said->health->zone.substr(0, 64)),
+                     .peer_port = said->health->peer_port,
+                     .cache_bytes = said->health->cache_bytes,
+                     .last_pull_s = said->health->last_pull_s,
+                     .last_hour = said->health->last_hour};
   health.traffic.pulls.add(said->health->traffic.pulls, {}, name);
   health.traffic.peers.add(said->health->traffic.peers, {}, name);
   constexpr std::size_t kAddressBytes = 100;  // several must fit into a request to another node
@@ -54,10 +61,11 @@ net::Task<void> take(http::Exchange& exchange, Agents& agents, ClusterInfo info)
   KR_CO_TRY(const std::string body, co_await exchange.read_all(kBodyBytes));
   const auto& certificate = exchange.request().certificate;
   const auto identity = certificate ? net::Identity::parse(certificate->chain.front().identity) : std::nullopt;
-  KR_CO_TRY(const std::string policy, agents.hear(body, identity ? identity->label : ""));
+  KR_CO_TRY(const std::string policy, agents.hear(body, identity ? identity->label : "", info.node));
   nlohmann::json response{{"nodes", info.nodes}, {"ready", info.is_ready}, {"agents", agents.size()}};
   if (info.policy && info.policy->version != policy) response["policy"] = json_fields::encode(*info.policy);
   if (!info.id.empty()) response["cluster"] = info.id;
+  if (!info.node.empty()) response["node"] = info.node;
   if (info.has_preheat) response["preheat"] = true;
   if (!info.peer_access.empty()) response["p2p"]["access"] = info.peer_access;
   co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, response.dump() + "\n");
@@ -65,7 +73,7 @@ net::Task<void> take(http::Exchange& exchange, Agents& agents, ClusterInfo info)
 
 }  // namespace
 
-Result<std::string> Agents::hear(std::string_view json, std::string identity) {
+Result<std::string> Agents::hear(std::string_view json, std::string identity, const std::string& self) {
   const auto said = nlohmann::json::parse(json, nullptr, false);
   if (!said.is_object()) return fail(Code::kInvalidArgument, "the agent report must be a JSON object");
   std::pair<std::string, std::string> key{text_of(said, "name"), text_of(said, "address")};
@@ -79,7 +87,7 @@ Result<std::string> Agents::hear(std::string_view json, std::string identity) {
   const MonotonicTime now = clock_.monotonic();
   const std::scoped_lock lock(mutex_);
   if (const auto leaves = said.find("leaves"); leaves != said.end() && *leaves == true) {
-    agents_.erase(key);
+    if (self.empty() || text_of(said, "except") != self) agents_.erase(key);
     return {};
   }
   if (agents_.size() >= kMost && !agents_.contains(key)) {

@@ -3,7 +3,7 @@
 // agents for preheat.
 //
 //   POST /agents   {"name", "address", "port"?, "problem"?, "health"?}   its API, what it waits for, and AgentHealth
-//                  {"name", "address", "leaves": true}   I stop
+//                  {"name", "address", "leaves": true, "except"?}   I stop, or now report to the node with that label
 //   200 {"nodes": [HOST, ...], "ready", "agents", "p2p": {"access": "on" | "off"}?}: see ClusterInfo; "agents" is
 //   how many report to this node. Or 400 with an error message. Earlier releases answer 404, or send only "p2p".
 //
@@ -52,7 +52,7 @@ class Agents {
 
   /// kInvalidArgument for what no agent says; kOverloaded with kMost of them.
   /// Returns the version of the policy that the agent enforces.
-  Result<std::string> hear(std::string_view json, std::string identity = {});
+  Result<std::string> hear(std::string_view json, std::string identity = {}, const std::string& self = {});
   /// By name and address.
   std::vector<Agent> list() const;
   /// Includes agents that stopped without saying so.
@@ -79,6 +79,7 @@ struct ClusterInfo {
   bool has_preheat = false;                     // "preheat": some agent has a job (src/preheat/protocol.h)
   std::shared_ptr<const AgentPolicy> policy{};  // sent if the agent has another; null: it may be out of date
   std::string id = {};                          // empty until the cluster has formed
+  std::string node = {};                        // this node's label
 };
 
 /// `info` is called for each request, on any loop.

@@ -82,6 +82,11 @@ class Backend {
   virtual net::Task<void> ping(std::string absent_key);
   /// Tries the credentials, for types where a lookup cannot tell wrong ones from a missing object.
   virtual net::Task<void> check_login();
+  struct Requests {
+    std::uint64_t succeeded = 0, failed = 0;
+  };
+  /// Since the start. Only the outermost layer counts them.
+  virtual Requests requests() const { return {}; }
   /// Null unless it is a Hugging Face hub.
   virtual HubClient* hub() { return nullptr; }
 };

@@ -69,6 +69,7 @@ void CircuitBreaker::note(const Error* error, Duration took, const std::string& 
       gave_up || (error != nullptr && (error->code == Code::kUnavailable || error->code == Code::kClosed ||
                                        error->code == Code::kDeadlineExceeded));
   const std::scoped_lock lock(mutex_);
+  ++(error == nullptr || error->code == Code::kNotFound ? requests_.succeeded : requests_.failed);
   if (!is_silent) {
     silent_ = 0;
     pause_ = {};
@@ -107,6 +108,11 @@ net::Task<void> CircuitBreaker::ping(std::string absent_key) {
   return read<void>("", [=, this] { return inner_->ping(absent_key); });
 }
 net::Task<void> CircuitBreaker::check_login() { return inner_->check_login(); }
+
+Backend::Requests CircuitBreaker::requests() const {
+  const std::scoped_lock lock(mutex_);
+  return requests_;
+}
 
 net::Task<Slots::Slot> CircuitBreaker::download_slot(std::string repository, std::string key) {
   if (auto slot = slots_->try_take(repository)) co_return *std::move(slot);

@@ -39,6 +39,7 @@ class CircuitBreaker final : public Backend {
   net::Task<void> remove(std::string key) override;
   net::Task<void> ping(std::string absent_key) override;
   net::Task<void> check_login() override;
+  Requests requests() const override;
   HubClient* hub() override { return inner_->hub(); }
 
  private:
@@ -64,6 +65,7 @@ class CircuitBreaker final : public Backend {
   const std::uint32_t download_concurrency_;
   mutable std::mutex mutex_;
   int silent_ = 0;  // requests in a row
+  Requests requests_;
   std::string why_;
   std::string refused_object_;  // one broken object must not stop all others
   Duration pause_{};

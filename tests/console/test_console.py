@@ -297,9 +297,30 @@ def test_a_swarm_is_shown_live_and_replayed(site, browser, tmp_path):
     browser.expect(f"{Path(__file__).name} is not a swarm recording")
 
 
+def test_the_access_page_shows_each_viewer_their_part(site, browser):
+    blocked = "sha256:" + "b" * 64
+    for words in (
+        ["grant", "user:bob", "admin", "team-c/**"],
+        ["token", "create", "builder-c", "--may", "push", "--on", "team-c/**"],
+        ["token", "create", "builder-d", "--may", "push", "--on", "team-d/**"],
+        ["block", blocked, "--reason", "<b>leaked key</b>"],
+    ):
+        done = site.run(*words)
+        assert done.returncode == 0, done
+    browser.open("access")
+    browser.expect("user:bob", "builder-c", "builder-d", "<b>leaked key</b>")
+    browser.audit("access")
+    with closing(open_browser(site.nodes[0].host, "bob", port=5000)) as team:
+        team.open("access")
+        team.expect("user:bob", "builder-c")
+        assert not any(text in team.texts("main")[0] for text in ("builder-d", "leaked"))
+        assert team.errors() == []
+
+
 def test_agents_are_searched_on_all_nodes(site, browser):
     browser.open("agents")
     browser.expect_rows([agent.name for agent in site.agents])
+    browser.expect(site.agents[0].name, get(site, "/console/session").json()["version"].split()[0], within="tr")
 
     def report(**fields):
         for number in range(120):
@@ -368,7 +389,7 @@ def test_the_overview_follows_the_cluster(site, browser):
     assert site.nodes[1].get_tag(f"{APP}:latest").status == 200
     site.nodes[1].push_blob(APP, random_bytes(1 << 20, 2))
     browser.open("overview")
-    browser.expect("Healthy", "3 of 3", "9 of 9 shards")
+    browser.expect("Healthy", "3 of 3", "9 of 9 shards", "Served in the last hour", "From peers")
     browser.wait(lambda: browser.texts(".chart summary")[0].endswith(("KB/s", "MB/s")), "the chart shows the push")
     browser.expect("peak", within=card("Tag lookup p99"))
     browser.audit("overview")

@@ -169,3 +169,19 @@ KrakenAgentCertificatesExpiring:
     kraken_cert_not_after_timestamp_seconds{kraken_role="agent", cert="server"}: 173100x10 # two days and five minutes
   quiet: [5m]
   fires: 6m
+KrakenTeamNearQuota:
+  series: {'kraken_team_stored_bytes{team="a"}': 90x10 91x20, 'kraken_team_quota_bytes{team="a"}': 100x30}
+  quiet: [25m]
+  fires: 27m
+KrakenTokenExpiring:
+  series: {'kraken_token_expiry_timestamp_seconds{token="ci"}': 605400x20, 'kraken_token_expiry_timestamp_seconds{token="old"}': 0x20}
+  quiet: [9m]
+  fires: 11m
+KrakenPullSecretChecksFailing:
+  series: {'kraken_pull_secret_checks_total{result="failed"}': 0x10 1+1x20, 'kraken_pull_secret_checks_total{result="denied"}': 0+9x30}
+  quiet: [20m]
+  fires: 22m
+KrakenRequestsQueueing:
+  series: {kraken_http_queue_seconds_total: 0+30x20 900+300x25}
+  quiet: [30m]
+  fires: 40m

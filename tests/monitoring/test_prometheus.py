@@ -15,6 +15,7 @@ from tests.harness import ROOT, Production, answers, random_bytes, request, wait
 from tests.monitoring.test_alerts import RULES
 
 pytestmark = [pytest.mark.full, pytest.mark.needs("prometheus")]
+from tests.harness.access import basic
 
 SHIPPED = ROOT / "deploy/monitoring"
 DASHBOARDS = {path.stem: json.loads(path.read_text()) for path in SHIPPED.glob("dashboards/*.json")}
@@ -83,6 +84,9 @@ def test_every_query_has_data_and_alerts_follow_the_cluster(kraken, tmp_path):
         generate_traffic(cluster, 1)
         prometheus.wait("sum(up) == 5")
         generate_traffic(cluster, 2)
+        assert cluster.run("quota", "set", "team-a/**", "100GB").returncode == 0
+        secret = cluster.run("token", "create", "ci", "--may", "pull", "--on", "team-a/**").stdout.strip()
+        assert cluster.nodes[0].registry("GET", "/v2/", headers=basic("ci", secret), tls=cluster.no_certificate).status == 200
         for verb in ("create", "verify"):
             result = cluster.run("backup", verb)
             assert result.returncode == 0, result

@@ -8,6 +8,7 @@
 #include "tools/command.h"
 #include "tools/diagnose/commands.h"
 #include "tools/host_config.h"
+#include "tools/image_names.h"
 
 namespace kraken::tools {
 namespace {
@@ -71,7 +72,9 @@ void add_explain(CLI::App& app, Invocation& invocation) {
   command->add_option("--as", words->subject, "Subject to check: user:NAME, robot:NAME, agent:LABEL or anyone")
       ->required();
   command->add_option("--group", words->groups, "A group from the subject's issuer; may be repeated");
-  command->add_option("--repository", words->repository, "Repository name, such as team/app")->required();
+  command->add_option("--repository", words->repository, "Repository name, such as team/app")
+      ->type_name(kImageName)
+      ->required();
   command->add_option("--verb", words->verb, "Permission to check")
       ->required()
       ->check(CLI::IsMember({"list", "pull", "push", "overwrite", "delete", "preheat", "admin"}));

@@ -287,7 +287,7 @@ void add_cert(CLI::App& app, Invocation& invocation) {
   add_output_option(*look, invocation);
   look->footer(
       "Example:\n"
-      "  kraken cert show /etc/kraken/tls/node.crt 10.0.0.1:15000 --ca /etc/kraken/tls/ca.crt\n\n"
+      "  kraken cert show /etc/kraken/tls/node.crt 10.0.0.1:5000 --ca /etc/kraken/tls/ca.crt\n\n"
       "Exits with 1 if any certificate has a problem.");
   look->callback(
       [&invocation, words] { invocation.run = [&invocation, words] { return show(*words, invocation.output); }; });

@@ -66,7 +66,7 @@ Result<json> ask(const Words& words, const http::Route& route, std::string body 
 }
 
 int make(const Words& words, Output output) {
-  const auto ttl = config::parse_duration(words.ttl);
+  const auto ttl = config::parse_period(words.ttl);
   if (!ttl) return report(ttl.error(), "--ttl"), kExitUsage;
   JoinToken token{.authority = {}, .id = random_hex<8>(), .secret = random_hex<32>()};
   const json wanted{{"id", token.id},
@@ -139,7 +139,7 @@ void add_cert_token(CLI::App& cert, Invocation& invocation) {
   command->footer(
       "Example:\n"
       "  kraken cert token --agents --ttl 1h --uses 500\n"
-      "  kraken agent --join 10.0.0.1:15000 --token K1...\n\n"
+      "  kraken agent --join 10.0.0.1:5000 --token K1...\n\n"
       "Run this on a node, or with a certificate from `kraken cert issue client` (KRAKEN_CA, KRAKEN_CERT).\n"
       "The token is shown only once. If you lose it, create another.");
   command->callback([&invocation, words, agents, list_all, revoked] {

@@ -4,6 +4,7 @@
 
 #include "tools/access/rights.h"
 #include "tools/command.h"
+#include "tools/image_names.h"
 
 namespace kraken::tools {
 namespace {
@@ -44,8 +45,10 @@ CLI::App* add_words(CLI::App* command, const std::shared_ptr<Words>& words) {
   command->add_option("to", words->to,
                       "Subject: user:NAME, robot:NAME, agent:LABEL, group:NAME, group:users, group:agents or anyone");
   command->add_option("may", words->may, "Comma-separated permissions: list, pull, push, overwrite, delete, admin");
-  command->add_option("repositories", words->repositories,
-                      "Repository patterns: `*` matches one path component, `**` any number");
+  command
+      ->add_option("repositories", words->repositories,
+                   "Repository patterns: `*` matches one path component, `**` any number")
+      ->type_name(kImageName);
   add_host_option(*command, words->host);
   return command;
 }

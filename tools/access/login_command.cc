@@ -1,13 +1,17 @@
 // kraken login, kraken logout
 
 #include <CLI/CLI.hpp>
+#include <nlohmann/json.hpp>
 
 #include "src/access/subject.h"
 #include "src/access/tokens.h"
+#include "src/api/admin.h"
 #include "src/api/registry.h"
+#include "src/base/printable.h"
 #include "src/core/base64.h"
 #include "src/core/json_text.h"
 #include "tools/access/sso.h"
+#include "tools/admin_session.h"
 #include "tools/asked.h"
 #include "tools/command.h"
 
@@ -44,6 +48,20 @@ Result<> log_in(const LoginArguments& arguments) {
   return {};
 }
 
+Result<int> show_identity(const AdminSession& cluster) {
+  KR_TRY(const std::string text, cluster.text(api::Request(api::kConsole.session)));
+  const auto session = nlohmann::json::parse(text, nullptr, false);
+  if (!session.is_object()) return fail(Code::kProtocol, "{} is not a kraken node", cluster.node.host);
+  const nlohmann::json subject = session.value("subject", nlohmann::json());
+  const std::string address = fmt::format("{}:{}", cluster.node.host, cluster.node.port);
+  cluster.print(
+      "whoami", {{"subject", subject}, {"address", address}},
+      fmt::format("{} at {}\n",
+                  subject.is_string() ? printable(subject.get<std::string>()) : "Anyone, since authentication is off,",
+                  address));
+  return kExitOk;
+}
+
 }  // namespace
 
 void add_login(CLI::App& app, Invocation& invocation) {
@@ -67,6 +85,9 @@ void add_login(CLI::App& app, Invocation& invocation) {
       return done ? int{kExitOk} : report(done.error(), "login");
     };
   });
+
+  add_admin_command(app, invocation, "whoami", "Show the user and address that commands use", show_identity, kAccessGroup)
+      ->footer("Example:\n  kraken whoami");
 
   CLI::App* logout = add_command(app, "logout", "Delete the credentials saved by `kraken login`", kAccessGroup);
   logout->footer("Example:\n  kraken logout");

@@ -2,6 +2,9 @@
 
 #include <CLI/CLI.hpp>
 
+#include "config/values.h"
+#include "src/base/human.h"
+#include "tools/image_names.h"
 #include "tools/teams/team_output.h"
 
 namespace kraken::tools {
@@ -17,12 +20,15 @@ using TokenRoute = api::Typed<api::Teams::Robot, teams::Applied>;
 Result<int> change_token(const std::shared_ptr<TokenArguments>& arguments, const TokenRoute& route,
                          const AdminSession& cluster) {
   const auto& [name, may, ttl, overlap, on] = *arguments;
+  for (const std::string& period : {ttl, overlap})  // older nodes take a bare number for nanoseconds
+    if (!period.empty()) KR_CHECK(config::parse_period(period));
   KR_TRY(const auto applied, cluster.call(route({name, may, fmt::to_string(fmt::join(on, ",")), ttl, overlap})));
-  if (!applied.expires)
-    return print_applied(cluster, "token", applied, applied.warning.empty() ? "Removed token " + name + "\n" : "");
+  if (!applied.expires) return print_removed(cluster, "token", applied, "Removed token " + name + "\n");
   fmt::print(stderr, "Log in as {} with this password until {}. It is not shown again.\n", name,
              to_rfc3339(*applied.expires));
-  if (route.methods.has(api::kPatch)) fmt::print(stderr, "The previous one works for at most another {}.\n", overlap);
+  if (route.methods.has(api::kPatch))
+    fmt::print(stderr, "The previous one works for at most another {}.\n",
+               human_duration(in_seconds(config::parse_duration(overlap).value_or(Duration()))));
   return print_applied(cluster, "token", applied, applied.secret + "\n");
 }
 
@@ -54,7 +60,7 @@ void add_token(CLI::App& app, Invocation& invocation) {
                          " --may push --on 'team-a/**' --ttl 90d");
   create->add_option("--may", arguments->may, "Comma-separated permissions: list, pull, push, overwrite, delete")
       ->required();
-  create->add_option("--on", arguments->on, "Repository pattern; may be repeated")->required();
+  create->add_option("--on", arguments->on, "Repository pattern; may be repeated")->type_name(kImageName)->required();
   create->add_option("--ttl", arguments->ttl, "Lifetime; 90d by default");
   CLI::App* rotate =
       add("rotate", "Print a new secret, and restart the lifetime", api::kTeams.rotate_token, " --overlap 2h");

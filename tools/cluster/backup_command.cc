@@ -11,6 +11,7 @@
 #include "config/values.h"
 #include "src/backup/messages.h"
 #include "src/base/printable.h"
+#include "src/core/repository_pattern.h"
 #include "tools/admin_session.h"
 #include "tools/cluster/backup_results.h"
 #include "tools/confirm.h"
@@ -122,10 +123,24 @@ int run_backup(const std::string& operation, BackupArguments arguments, Output o
   return run_backup_operation(arguments.host, operation, request, output);
 }
 
+/// A pattern as `kraken grant` takes it. As an expression, it would match no name with a second component.
+std::string as_expression(std::string text) {
+  if (!RepositoryPattern::parse(text) || !(text.contains("/*") || text.contains("**"))) return text;
+  std::string expression;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const bool is_double = text.compare(i, 2, "**") == 0;
+    expression += is_double ? ".*" : text[i] == '*' ? "[^/]*" : text[i] == '.' ? "[.]" : text.substr(i, 1);
+    i += is_double ? 1 : 0;
+  }
+  return expression;
+}
+
 void add_restore_options(CLI::App& restore, BackupArguments& arguments) {
   backup::Request& request = arguments.request;
-  auto* repo = restore.add_option("--repo", request.repo,
-                                  "Restore only the repositories whose whole name matches this regular expression");
+  auto* repo = restore.add_option(
+      "--repo", request.repo,
+      "Restore only these repositories: a pattern such as team-a/**, or a regular expression for the whole name");
+  repo->transform(as_expression);
   auto* as = restore.add_option("--as", request.as, "Restore repositories below this prefix");
   restore.add_option("--at", request.at, "Use the newest backup completed by this time, such as 2026-03-01T14:00:00Z");
   restore.add_flag("--overwrite", request.overwrite, "Move unprotected tags back to their value in the backup");

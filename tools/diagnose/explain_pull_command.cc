@@ -11,6 +11,7 @@
 #include "tools/admin_session.h"
 #include "tools/diagnose/commands.h"
 #include "tools/diagnose/problem_output.h"
+#include "tools/image_names.h"
 
 namespace kraken::tools {
 namespace {
@@ -136,8 +137,8 @@ Result<PullExplanation> explain_pull(AdminSession& cluster, const ExplainPullArg
 
 void print_pulls(const PullExplanation& found) {
   fmt::print("{} resolves {} to {} in {}\nAsked {} of {} agents; {} served the image\n\n", found.resolved_by,
-             found.image, found.digest, human_duration(found.lookup_seconds), found.agents_asked, found.agents_known,
-             found.pulls.size());
+             with_pod_names(found.image), found.digest, human_duration(found.lookup_seconds), found.agents_asked,
+             found.agents_known, found.pulls.size());
   std::vector<std::vector<std::string>> rows{{"AGENT", "ENDED", "TOOK", "NETWORK", "SERVED", "FETCHED", "RATE"}};
   for (const admin::AgentPull& pull : found.pulls) {
     if (rows.size() > kPullsShown) break;
@@ -168,7 +169,9 @@ void add_explain_pull(CLI::App& explain, Invocation& invocation) {
   CLI::App* command = add_admin_command(explain, invocation, "pull",
                                         "Show which agents pulled an image slowly, and what they waited for",
                                         [arguments](AdminSession& cluster) { return show_pulls(*arguments, cluster); });
-  command->add_option("image", arguments->image, "REPOSITORY:TAG or REPOSITORY@DIGEST")->required();
+  command->add_option("image", arguments->image, "REPOSITORY:TAG or REPOSITORY@DIGEST")
+      ->type_name(kImageName)
+      ->required();
   command->add_option("--agent", arguments->agent, "Ask only agents whose name starts with this");
   command->footer(
       "Example:\n  kraken explain pull team-a/app:v1\n\nEach node asks up to 256 agents, which remember their last "

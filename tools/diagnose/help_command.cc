@@ -8,7 +8,8 @@
 namespace kraken::tools {
 namespace {
 
-int explain_code(const std::string& code) {
+int explain_code(const CLI::App& app, const std::vector<std::string>& words) {
+  const std::string code = words.empty() ? "" : words.front();
   if (code.empty()) {
     std::vector<std::vector<std::string>> rows{{"CODE", "SEVERITY", "MEANING"}};
     for (const admin::ProblemKind& kind : admin::problem_kinds())
@@ -17,24 +18,33 @@ int explain_code(const std::string& code) {
     return kExitOk;
   }
   const admin::ProblemKind& kind = admin::problem_kind(code);
+  const CLI::App* command = &app;
+  for (const std::string& word : words) {
+    const auto below = command->get_subcommands([&](const CLI::App* one) { return one->check_name(word); });
+    if (!below.empty()) command = below.front();
+  }
+  if (command != &app && (kind.code.empty() || words.size() > 1)) {
+    fmt::print("{}", command->help("kraken"));
+    return kExitOk;
+  }
   if (kind.code.empty())
     return report(
         {Code::kNotFound,
-         fmt::format("{0} is not a problem code; `kraken help` lists them. For a command, use `kraken {0} --help`",
-                     code)});
+         fmt::format("{} is neither a problem code nor a command; see `kraken help` and `kraken --help`", code)});
   fmt::print("{} ({}): {}\n{}\n", kind.code, kind.severity, kind.meaning, kind.remedy);
+  if (command != &app) fmt::print("\nFor the command, see `kraken {} --help`.\n", code);
   return kExitOk;
 }
 
 }  // namespace
 
 void add_help(CLI::App& app, Invocation& invocation) {
-  auto code = std::make_shared<std::string>();
+  auto code = std::make_shared<std::vector<std::string>>();
   CLI::App* command =
-      add_command(app, "help", "Explain a problem code from `kraken status` or an alert", kMonitorGroup);
-  command->add_option("code", *code, "Problem code (default: list all)");
+      add_command(app, "help", "Explain a command, or a problem code from `kraken status` or an alert", kMonitorGroup);
+  command->add_option("code", *code, "Problem code or command (default: list all codes)");
   command->footer("Example:\n  kraken help port_closed\n\nExits with 5 for an unknown code.");
-  command->callback([&invocation, code] { invocation.run = [code] { return explain_code(*code); }; });
+  command->callback([&app, &invocation, code] { invocation.run = [&app, code] { return explain_code(app, *code); }; });
 }
 
 }  // namespace kraken::tools

@@ -1,19 +1,18 @@
-#include <cstdio>
-
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <cstdio>
 #include <iterator>
+#include <nlohmann/json.hpp>
 #include <set>
 #include <thread>
-
-#include <nlohmann/json.hpp>
 
 #include "src/base/json_fields.h"
 #include "src/base/printable.h"
 #include "tools/admin_session.h"
+#include "tools/cluster/rollout.h"
 #include "tools/command.h"
 #include "tools/diagnose/problem_output.h"
-#include "tools/cluster/rollout.h"
+#include "tools/image_names.h"
 
 namespace kraken::tools {
 namespace {
@@ -41,12 +40,15 @@ struct BackupSummary {
   void fields(this auto& s, auto each) { KR_REQUIRED(last_success_at, last_verified_at, schedule, next_at, running) }
 };
 
-std::string bytes_text(std::optional<std::uint64_t> bytes) { return bytes ? human_bytes(static_cast<double>(*bytes)) : "-"; }
+std::string bytes_text(std::optional<std::uint64_t> bytes) {
+  return bytes ? human_bytes(static_cast<double>(*bytes)) : "-";
+}
 
 std::string disk_text(const admin::NodeStatus& node, const char* which) {
   if (!node.disk.contains(which)) return "-";
   const admin::DiskStatus& disk = node.disk.at(which);
-  return disk.free_bytes ? fmt::format("{} / {}", bytes_text(disk.used_bytes), bytes_text(disk.free_bytes)) : disk.error;
+  return disk.free_bytes ? fmt::format("{} / {}", bytes_text(disk.used_bytes), bytes_text(disk.free_bytes))
+                         : disk.error;
 }
 
 std::string roles_text(const admin::NodeStatus& node) {
@@ -55,12 +57,14 @@ std::string roles_text(const admin::NodeStatus& node) {
   return out;
 }
 
-/// The ring as the node that has heard of the latest one sees it, what a further one waits for, and the shards on the way.
+/// The ring as the node that has heard of the latest one sees it, what a further one waits for, and the shards on the
+/// way.
 void print_ring(const admin::ClusterStatus& status) {
   const std::string waits_for = status.pending_ring_change();
   for (const admin::NodeStatus& node : status.nodes) {
     // Without a quorum, an empty node advises a replacement that cannot work.
-    if (node.up && node.ring.standing != "member" && status.summary.without_leader.empty()) fmt::print("  {}: {}\n", node.label, node.ring.standing);
+    if (node.up && node.ring.standing != "member" && status.summary.without_leader.empty())
+      fmt::print("  {}: {}\n", node.label, node.ring.standing);
   }
   const admin::RingStatus ring = status.newest_ring();
   if (ring.epoch == 0) return;
@@ -85,8 +89,9 @@ std::string repair_text(const admin::ClusterStatus& status) {
   const auto all = status.shards_to_repair();
   const auto satisfied = repair.shards_satisfied;
   if (all > 0 && satisfied == all) return fmt::format("all blobs are balanced for ring {}", repair.epoch);
-  std::string text = fmt::format("ring {}: {} of {} shards balanced, {} copies ({}) to make, {} to delete", repair.epoch, satisfied, all,
-                                 repair.copies_left, bytes_text(repair.bytes_left), repair.let_go_left);
+  std::string text =
+      fmt::format("ring {}: {} of {} shards balanced, {} copies ({}) to make, {} to delete", repair.epoch, satisfied,
+                  all, repair.copies_left, bytes_text(repair.bytes_left), repair.let_go_left);
   if (repair.bytes_per_second > 0) text += fmt::format(", {}/s", human_bytes(repair.bytes_per_second));
   if (repair.eta_s) text += fmt::format(", about {} left", human_duration(*repair.eta_s));
   if (!repair.waits_for.empty()) text += fmt::format("; no response from {}", fmt::join(repair.waits_for, ", "));
@@ -98,10 +103,12 @@ void print_remotes(const admin::ClusterStatus& status) {
   for (const admin::RemoteStatus& remote : status.remotes) {
     const auto waiting = remote.waiting;
     fmt::print("Remote: {}: {}\n", remote.name,
-               waiting == 0 ? "has everything"
-                            : fmt::format("{} changes pending, the oldest for {}", waiting, human_duration(remote.lag_s)));
+               waiting == 0
+                   ? "has everything"
+                   : fmt::format("{} changes pending, the oldest for {}", waiting, human_duration(remote.lag_s)));
     for (const admin::LateValue& late : remote.oldest)
-      fmt::print("  {} {}: {}\n", human_duration(late.age_s), late.value, printable(late.error.empty() ? "in progress" : late.error));
+      fmt::print("  {} {}: {}\n", human_duration(late.age_s), late.value,
+                 printable(late.error.empty() ? "in progress" : late.error));
   }
 }
 
@@ -117,7 +124,8 @@ std::string version_text(const admin::NodeStatus& node) {
 }
 
 void print_nodes(const std::vector<admin::NodeStatus>& nodes) {
-  std::vector<std::vector<std::string>> rows{{"NODE", "ADDRESS", "STATE", "UPTIME", "INCARNATION", "LEADS", "LAG", "METADATA / FREE", "BLOBS / FREE", "MEMORY", "AGENTS", "VERSION"}};
+  std::vector<std::vector<std::string>> rows{{"NODE", "ADDRESS", "STATE", "UPTIME", "INCARNATION", "LEADS", "LAG",
+                                              "METADATA / FREE", "BLOBS / FREE", "MEMORY", "AGENTS", "VERSION"}};
   for (const admin::NodeStatus& node : nodes) {
     if (!node.up) {
       rows.push_back({node.label, node.host, "down", "-", "-", "-", "-", "-", "-", "-", "-", "-"});
@@ -139,17 +147,23 @@ void print_agents(const admin::ClusterStatus& status) {
   if (all.empty()) return;
   std::vector<admin::AgentStatus> agents;
   for (const bool with_problem : {true, false})
-    std::ranges::copy_if(all, std::back_inserter(agents), [&](const admin::AgentStatus& agent) { return (agent.is_overdue() || !agent.problem.empty()) == with_problem; });
+    std::ranges::copy_if(all, std::back_inserter(agents), [&](const admin::AgentStatus& agent) {
+      return (agent.is_overdue() || !agent.problem.empty()) == with_problem;
+    });
   std::size_t known = 0;
   for (const admin::NodeStatus& node : status.nodes) known += node.agents_known.value_or(std::size_t{0});
   known = std::max(known, agents.size());
   std::vector<std::vector<std::string>> rows{{"AGENT", "ADDRESS", "STATE"}};
   for (std::size_t i = 0; i < std::min(agents.size(), kAgentsShown); ++i) {
     const admin::AgentStatus& agent = agents[i];
-    rows.push_back({agent.name, agent.address, agent.is_overdue() ? "unknown: last report " + human_duration(agent.heard_s) + " ago" : agent.problem.empty() ? "ready" : agent.problem});
+    rows.push_back({agent.name, agent.address,
+                    agent.is_overdue()      ? "unknown: last report " + human_duration(agent.heard_s) + " ago"
+                    : agent.problem.empty() ? "ready"
+                                            : agent.problem});
   }
   fmt::print("{}", format_table(rows));
-  if (known > kAgentsShown) fmt::print("and {} more agents; -o json lists the first {}\n", known - kAgentsShown, admin::kAgentsListed);
+  if (known > kAgentsShown)
+    fmt::print("and {} more agents; -o json lists the first {}\n", known - kAgentsShown, admin::kAgentsListed);
   fmt::print("\n");
 }
 
@@ -161,13 +175,18 @@ void print_backlogs(const admin::ClusterStatus& status) {
   for (const auto& [kind, backlog] : status.tasks)
     if (backlog.waiting > 0) fmt::print("Tasks:  {}: {}\n", kind, backlog_text(backlog));
   for (const admin::BackendStatus& backend : status.backends)
-    fmt::print("Backend: {}: {}{}\n", backend.name, !backend.why.empty() ? "failing" : backend.written ? "no failed writes" : "read-only",
+    fmt::print("Backend: {}: {}{}\n", with_pod_names(backend.name),
+               !backend.why.empty() ? "failing"
+               : backend.written    ? "no failed writes"
+                                    : "read-only",
                backend.waiting > 0 ? "; " + backlog_text(backend) : "");
 }
 
 void print_backup(const Result<BackupSummary>& backup) {
   if (!backup) return fmt::print("Backup: unknown ({})\n", backup.error().detail);
-  std::string text = backup->last_success_at ? fmt::format("last {}, verified {}", *backup->last_success_at, backup->last_verified_at.value_or("never")) : "none yet";
+  std::string text = backup->last_success_at ? fmt::format("last {}, verified {}", *backup->last_success_at,
+                                                           backup->last_verified_at.value_or("never"))
+                                             : "none yet";
   if (!backup->schedule) text += "; no backup.schedule";
   if (backup->next_at) text += "; next " + *backup->next_at;
   if (backup->running) text += fmt::format("; {} is running `{}`", backup->running->node, backup->running->operation);
@@ -179,26 +198,38 @@ void print_first_expiry(const std::vector<admin::NodeStatus>& nodes) {
   for (const admin::NodeStatus& node : nodes)
     for (const admin::CertificateExpiry& one : node.certificates)
       by_time.emplace(one.not_after, fmt::format("{} on {}", one.name, node.label));
-  if (!by_time.empty()) fmt::print("TLS:    certificates are valid until {} ({})\n", by_time.begin()->first, by_time.begin()->second);
+  if (!by_time.empty())
+    fmt::print("TLS:    certificates are valid until {} ({})\n", by_time.begin()->first, by_time.begin()->second);
 }
 
 /// An older node has no "health".
 std::string headline(const admin::ClusterStatus& status) { return status.health ? status.health->text : status.words; }
 
 void print_table(const admin::ClusterStatus& status) {
-  if (status.health) fmt::print("{}\n\n", headline(status));
+  if (status.health) fmt::print("{}\n", headline(status));
+  for (const admin::Problem& problem : status.problems) print_problem(problem);
+  if (const auto& hour = status.last_hour)
+    fmt::print(
+        "Last hour: agents served {} requests, failed {} and passed on {}; {} came from peers, {} from nodes, {} from "
+        "backends\n",
+        hour->served, hour->failed, hour->passed_on, bytes_text(hour->peer_bytes), bytes_text(hour->node_bytes),
+        bytes_text(hour->upstream_bytes));
+  fmt::print("\n");
   print_nodes(status.nodes);
   print_agents(status);
   std::map<std::string, std::uint64_t> checks;
   for (const admin::NodeStatus& node : status.nodes)
     for (const auto& [result, count] : node.pull_secrets) checks[result] += count;
-  if (!checks.empty()) fmt::print("Requests for private images: {} approved, {} denied, {} without a pull secret\n", checks["approved"], checks["denied"], checks["missing"]);
+  if (!checks.empty())
+    fmt::print("Requests for private images: {} approved, {} denied, {} without a pull secret\n", checks["approved"],
+               checks["denied"], checks["missing"]);
   std::set<std::string> notes;
   for (const admin::NodeStatus& node : status.nodes) notes.insert(node.notes.begin(), node.notes.end());
   for (const std::string& note : notes) fmt::print("Note: {}\n", printable(note));
   const auto& shards = status.summary;
   std::string leaders;
-  for (const auto& leader : shards.leaders) leaders += fmt::format("{}{} {}", leaders.empty() ? "" : ", ", leader.first, leader.second);
+  for (const auto& leader : shards.leaders)
+    leaders += fmt::format("{}{} {}", leaders.empty() ? "" : ", ", leader.first, leader.second);
   fmt::print("Shards: {}; leaders: {}\n", shards.total, leaders.empty() ? "none" : leaders);
   print_ring(status);
   fmt::print("{}", rollout_text(status.rollout));
@@ -213,7 +244,6 @@ void print_table(const admin::ClusterStatus& status) {
   print_backlogs(status);
   if (status.backup) print_backup(parse_message<BackupSummary>(status.backup->text));
   print_first_expiry(status.nodes);
-  for (const admin::Problem& problem : status.problems) print_problem(problem);
   for (const std::string& risk : status.zone_risks) fmt::print("Warning: {}\n", risk);
   if (status.next) fmt::print("Next:   {}\n", status.next->words);
   fmt::print("{}\n", status.words);
@@ -224,7 +254,9 @@ bool fails_clients(const admin::ClusterStatus& status) {
 }
 
 bool has_reached(const admin::ClusterStatus& status, const std::string& goal) {
-  if (goal == "serving") return !status.has_problem("no_leader") && !status.has_problem("no_pushes") && !status.has_problem("pushes_failing");
+  if (goal == "serving")
+    return !status.has_problem("no_leader") && !status.has_problem("no_pushes") &&
+           !status.has_problem("pushes_failing");
   if (goal == "redundant") return status.health && status.health->tolerance > 0 && status.next && status.next->replace;
   return goal == "ok" && status.problems.empty();
 }
@@ -233,30 +265,39 @@ bool has_reached(const admin::ClusterStatus& status, const std::string& goal) {
 int watch_status(const Words& words, Output output) {
   const auto print_change = [output](const char* event, const std::string& text) {
     const std::string time = to_rfc3339(system_clock().wall());
-    fmt::print("{}\n", output == Output::kJson ? json{{"time", time}, {"event", event}, {"text", text}}.dump() : fmt::format("{} {:<8} {}", time, event, printable(text)));
+    fmt::print("{}\n", output == Output::kJson ? json{{"time", time}, {"event", event}, {"text", text}}.dump()
+                                               : fmt::format("{} {:<8} {}", time, event, printable(text)));
     flush_output();
   };
   AdminSession cluster(words.host);
-  const MonotonicTime end = words.timeout_seconds == 0 ? MonotonicTime::max() : system_clock().monotonic() + std::chrono::seconds(words.timeout_seconds);
+  const MonotonicTime end = words.timeout_seconds == 0
+                                ? MonotonicTime::max()
+                                : system_clock().monotonic() + std::chrono::seconds(words.timeout_seconds);
   std::string last_headline;
   std::set<std::string> known;
   for (;;) {
     const auto status = cluster.status();
-    if (!status && exit_code_of(status.error()) != kExitUnavailable && last_headline.empty()) return report(status.error());
+    if (!status && exit_code_of(status.error()) != kExitUnavailable && last_headline.empty())
+      return report(status.error());
     const std::string line = status ? headline(*status) : "Unreachable: " + status.error().detail;
-    const std::string gist = line.substr(0, line.find(' ')) + line.substr(line.find(": ") + 1);  // without the start time
+    const std::string gist =
+        line.substr(0, line.find(' ')) + line.substr(line.find(": ") + 1);  // without the start time
     if (std::exchange(last_headline, gist) != gist) print_change("health", line);
     if (status) {
       std::set<std::string> ended = std::exchange(known, {});
       for (const admin::Problem& problem : status->problems) {
         const std::string key = problem.code + " " + problem.subject;
-        if (known.insert(key).second && ended.erase(key) == 0) print_change("problem", problem_text(problem) + "; next: " + problem_next(problem));
+        if (known.insert(key).second && ended.erase(key) == 0)
+          print_change("problem", problem_text(problem) + "; next: " + problem_next(problem));
       }
       for (const std::string& key : ended) print_change("resolved", key);
       if (has_reached(*status, words.exit_when)) return kExitOk;
     }
     const Duration left = end - system_clock().monotonic();
-    if (left <= Duration::zero()) return words.exit_when.empty() && status && has_reached(*status, "serving") && !fails_clients(*status) ? kExitOk : kExitUnavailable;
+    if (left <= Duration::zero())
+      return words.exit_when.empty() && status && has_reached(*status, "serving") && !fails_clients(*status)
+                 ? kExitOk
+                 : kExitUnavailable;
     std::this_thread::sleep_for(std::min<Duration>(left, std::chrono::seconds(words.watch_seconds)));
   }
 }
@@ -267,7 +308,10 @@ int show(const Words& words, Output output) {
   const auto status = cluster.status();
   if (!status) {
     if (exit_code_of(status.error()) != kExitUnavailable) return report(status.error());
-    return report(status.error(), fmt::format("cannot reach a node at {}:{} (check that `kraken node` is running and binds that address)", cluster.node.host, cluster.node.port));
+    return report(
+        status.error(),
+        fmt::format("cannot reach a node at {}:{} (check that `kraken node` is running and binds that address)",
+                    cluster.node.host, cluster.node.port));
   }
   if (output == Output::kJson) {
     fmt::print("{}", cluster.status_text());
@@ -281,17 +325,25 @@ int show(const Words& words, Output output) {
 
 void add_status(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(app, "status", "Show cluster health: nodes, leaders, lag, disks and agents", kMonitorGroup);
+  CLI::App* command =
+      add_command(app, "status", "Show cluster health: nodes, leaders, lag, disks and agents", kMonitorGroup);
   add_host_option(*command, words->host);
   add_output_option(*command, invocation);
-  CLI::Option* watch = command->add_option("--watch", words->watch_seconds, "Check at this interval in seconds, and print each change")
-                           ->expected(0, 1)->capture_default_str()->check(CLI::Range(1, 86400));
-  command->add_option("--exit-when", words->exit_when, "Watch until there is no problem (ok), writes work (serving) or any node may be lost (redundant)")
+  CLI::Option* watch =
+      command->add_option("--watch", words->watch_seconds, "Check at this interval in seconds, and print each change")
+          ->expected(0, 1)
+          ->capture_default_str()
+          ->check(CLI::Range(1, 86400));
+  command
+      ->add_option("--exit-when", words->exit_when,
+                   "Watch until there is no problem (ok), writes work (serving) or any node may be lost (redundant)")
       ->check(CLI::IsMember({"ok", "serving", "redundant"}));
   command->add_option("--timeout", words->timeout_seconds, "Stop watching after this many seconds");
-  command->footer("Example:\n  kraken status\n  kraken status --host 10.0.0.1\n  kraken status -o json | jq '.nodes[].ready'\n"
-                  "  kraken status --exit-when redundant --timeout 600\n\n"
-                  "`kraken help CODE` explains a problem.\nExits with 4 if a shard has no leader, pulls or pushes keep failing, no node is reachable, or --exit-when times out.");
+  command->footer(
+      "Example:\n  kraken status\n  kraken status --host 10.0.0.1\n  kraken status -o json | jq '.nodes[].ready'\n"
+      "  kraken status --exit-when redundant --timeout 600\n\n"
+      "`kraken help CODE` explains a problem.\nExits with 4 if a shard has no leader, pulls or pushes keep failing, no "
+      "node is reachable, or --exit-when times out.");
   command->callback([&invocation, words, watch] {
     const auto run = watch->count() > 0 || !words->exit_when.empty() ? watch_status : show;
     invocation.run = [&invocation, words, run] { return run(*words, invocation.output); };

@@ -8,6 +8,7 @@
 #include "src/api/teams.h"
 #include "src/core/names.h"
 #include "tools/admin_session.h"
+#include "tools/image_names.h"
 
 namespace kraken::tools {
 namespace catalog {
@@ -146,7 +147,9 @@ void add_tag(CLI::App& app, Invocation& invocation) {
     CLI::App* command = add_admin_command(*tag, invocation, verb, help, [arguments, run](const AdminSession& session) {
       return run(*arguments, session);
     });
-    command->add_option("name", arguments->name, verb == "ls" ? "Repository name" : "REPOSITORY:TAG")->required();
+    command->add_option("name", arguments->name, verb == "ls" ? "Repository name" : "REPOSITORY:TAG")
+        ->type_name(kImageName)
+        ->required();
     return command->footer(fmt::format("Example:\n  kraken tag {} {}", verb, example));
   };
   // An unset shell variable must not make a write unconditional.

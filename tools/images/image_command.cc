@@ -24,18 +24,19 @@ constexpr Duration kResponseTimeout = std::chrono::minutes(15);
 struct ImageName {
   Target registry;
   Repository repository;
-  std::string reference;  // tag or digest
+  std::string reference;       // tag or digest
   bool has_reference = false;  // otherwise it is the default
   std::string spelling;        // the repository as it was typed
 };
 
-/// "127.0.0.1:15000/library/app:v1" or "...@sha256:<hex>"; the tag is `latest` where none is given. Where `host` (of --host) is given
-/// no host stands before the repository; "/library/app:v1" has one that is to be found.
+/// "127.0.0.1:15000/library/app:v1" or "...@sha256:<hex>"; the tag is `latest` where none is given. Where `host` (of
+/// --host) is given no host stands before the repository; "/library/app:v1" has one that is to be found.
 Result<ImageName> parse_image(const std::string& text, const std::string& host, Asked asked, bool may_be_model) {
   const std::uint16_t default_port = asked == Asked::kPush ? 15000 : 16000;
   const std::size_t slash = host.empty() ? text.find('/') : text.starts_with("/") ? 0 : std::string::npos;
   if (slash == std::string::npos && host.empty()) {
-    return fail(Code::kInvalidArgument, "\"{}\" is not host/repository:tag, for example 127.0.0.1:{}/library/app:v1", text, default_port);
+    return fail(Code::kInvalidArgument, "\"{}\" is not host/repository:tag, for example 127.0.0.1:{}/library/app:v1",
+                text, default_port);
   }
   ImageName name;
   if (slash == 0 || !host.empty()) {
@@ -67,15 +68,19 @@ Progress::Look agents_word(const Target& registry) {
   constexpr std::uint16_t kRegistryPort = 16000;
   constexpr std::uint16_t kApiPort = 16002;
   if (registry.port != kRegistryPort) return {};
-  return [host = registry.host, caller = std::make_shared<Caller>(), answers = true](const std::string& blob) mutable -> Progress::Seen {
+  return [host = registry.host, caller = std::make_shared<Caller>(),
+          answers = true](const std::string& blob) mutable -> Progress::Seen {
     if (!answers) return {};
     try {
-      const json said = json::parse(caller->get(host, kApiPort, "/x/swarm?digest=" + blob, std::chrono::seconds(2)).value_or(""));
+      const json said =
+          json::parse(caller->get(host, kApiPort, "/x/swarm?digest=" + blob, std::chrono::seconds(2)).value_or(""));
       for (const json& torrent : said.at("torrents")) {
         if (torrent.at("digest") != blob) continue;
         const double from_peers = torrent.at("bytes_from_peers");
         const double all = from_peers + torrent.at("bytes_from_origins").get<double>();
-        return {.bytes = torrent.at("bytes_here"), .from_peers = all > 0 ? std::optional(from_peers / all) : std::nullopt, .waits_for = torrent.at("waits_for")};
+        return {.bytes = torrent.at("bytes_here"),
+                .from_peers = all > 0 ? std::optional(from_peers / all) : std::nullopt,
+                .waits_for = torrent.at("waits_for")};
       }
     } catch (const json::exception&) {
       answers = false;
@@ -91,6 +96,8 @@ struct Words {
   std::string runtime;
   std::string directory;
   client::Selection selection;
+  bool all = false;
+  bool no_attachments = false;
 };
 
 bool is_plain_directory(const std::string& path) {
@@ -98,35 +105,45 @@ bool is_plain_directory(const std::string& path) {
   return std::filesystem::is_directory(path, absent) && !client::is_layout(path);
 }
 
-Result<Digest> pull_files(const client::Transfer& transfer, const ImageName& image, const client::Selection& selection) {
+Result<Digest> pull_files(const client::Transfer& transfer, const ImageName& image,
+                          const client::Selection& selection) {
   client::Registry& registry = transfer.registry;
-  const auto head = [&](const std::string& path) { return registry.run(registry.call(registry.request(http::Method::kHead, path), path)); };
+  const auto head = [&](const std::string& path) {
+    return registry.run(registry.call(registry.request(http::Method::kHead, path), path));
+  };
   // Only the hub's API passes on the letter case, which some mirrors require.
   if (image.spelling != image.repository.str()) std::ignore = head("/" + image.spelling + "/resolve/main/config.json");
   const auto pulled = client::pull_directory(transfer, image.reference, selection);
-  if (pulled || image.has_reference || pulled.error().code != Code::kNotFound || head("manifests/latest") || !head("manifests/main")) return pulled;
+  if (pulled || image.has_reference || pulled.error().code != Code::kNotFound || head("manifests/latest") ||
+      !head("manifests/main"))
+    return pulled;
   return client::pull_directory(transfer, "main", selection);
 }
 
 Result<Digest> push(const ImageName& image, const Words& words) {
   if (::access(words.from.c_str(), R_OK) != 0) return fail_errno(errno, "read " + words.from);
   const bool is_image = !is_plain_directory(words.from);
-  if (is_image && !words.selection.is_everything()) return fail(Code::kInvalidArgument, "--include and --exclude do not apply to an image");
+  if (is_image && !words.selection.is_everything())
+    return fail(Code::kInvalidArgument, "--include and --exclude do not apply to an image");
   const auto push_image = client::is_layout(words.from) ? client::push_layout : client::push_archive;
-  KR_TRY(const auto registry, connect_registry(image.registry, image.repository, net::Servers::kNamed, kResponseTimeout));
+  KR_TRY(const auto registry,
+         connect_registry(image.registry, image.repository, net::Servers::kNamed, kResponseTimeout));
   Progress progress("push");
   const client::Transfer transfer{*registry, progress, words.from};
-  KR_TRY(const Digest digest, is_image ? push_image(transfer, image.reference) : client::push_directory(transfer, image.reference, words.selection));
+  KR_TRY(const Digest digest, is_image ? push_image(transfer, image.reference)
+                                       : client::push_directory(transfer, image.reference, words.selection));
   progress.finish();
   return digest;
 }
 
 Result<Digest> pull(const ImageName& image, const Words& words) {
   const bool is_layout = words.directory.empty();
-  KR_TRY(const auto registry, connect_registry(image.registry, image.repository, net::Servers::kNamedOrAgents, kResponseTimeout));
+  KR_TRY(const auto registry,
+         connect_registry(image.registry, image.repository, net::Servers::kNamedOrAgents, kResponseTimeout));
   Progress progress("pull", agents_word(image.registry));
   const client::Transfer transfer{*registry, progress, is_layout ? words.to : words.directory};
-  KR_TRY(const Digest digest, is_layout ? client::pull_layout(transfer, image.reference) : pull_files(transfer, image, words.selection));
+  KR_TRY(const Digest digest, is_layout ? client::pull_layout(transfer, image.reference, !words.no_attachments)
+                                        : pull_files(transfer, image, words.selection));
   progress.finish();
   return digest;
 }
@@ -137,17 +154,39 @@ Result<Digest> load_image(const ImageName& image, const std::string& runtime) {
   const std::string name = image.repository.str() + ":" + image.reference;
   const std::string source = config::host_with_port(image.registry.host, image.registry.port) + "/" + name;
   // For an exit code that tells a missing image from a missing agent.
-  KR_TRY(const auto registry, connect_registry(image.registry, image.repository, net::Servers::kNamedOrAgents, std::chrono::minutes(1)));
+  KR_TRY(const auto registry,
+         connect_registry(image.registry, image.repository, net::Servers::kNamedOrAgents, std::chrono::minutes(1)));
   KR_TRY(const std::string manifest, registry->run(registry->get_manifest(image.reference)));
-  std::vector<std::vector<std::string>> commands{{runtime, "pull", source}, {runtime, "tag", source, name}, {runtime, "rmi", source}};
-  if (runtime == "podman" && config::is_loopback(image.registry.host)) commands.front().emplace_back("--tls-verify=false");
+  std::vector<std::vector<std::string>> commands{
+      {runtime, "pull", source}, {runtime, "tag", source, name}, {runtime, "rmi", source}};
+  if (runtime == "podman" && config::is_loopback(image.registry.host))
+    commands.front().emplace_back("--tls-verify=false");
   net::Loop loop("load");
   for (const auto& command : commands) {
     const auto ended = net::block_on(loop.executor(), net::run_program(command));
-    if (!ended || ended->code != 0) return fail(Code::kIo, "`{}` failed: {}", fmt::join(command, " "), ended ? ended->output : ended.error().detail);
+    if (!ended || ended->code != 0)
+      return fail(Code::kIo, "`{}` failed: {}", fmt::join(command, " "), ended ? ended->output : ended.error().detail);
     fmt::print(stderr, "{}", ended->output);
   }
   return Digest::of(manifest);
+}
+
+/// `words.to` is a host, and perhaps a prefix for the images' own names.
+Result<> push_all(const Words& words) {
+  KR_TRY(const auto images, client::images_in(words.from));
+  const std::string prefix = words.to.substr(0, words.to.find_last_not_of('/') + 1);
+  for (const client::LayoutImage& one : images) {
+    const std::string name = prefix + (one.repository.empty() ? "" : "/" + one.repository) +
+                             (one.tag.empty() ? "@" + one.digest.str() : ":" + one.tag);
+    KR_TRY(const ImageName image, parse_image(name, words.host, Asked::kPush, false));
+    KR_TRY(const auto registry,
+           connect_registry(image.registry, image.repository, net::Servers::kNamed, kResponseTimeout));
+    Progress progress("push");
+    KR_CHECK(client::push_layout_image({*registry, progress, words.from}, one.digest, image.reference));
+    progress.finish();
+    fmt::print("{} {}\n", one.digest.str(), name);
+  }
+  return {};
 }
 
 int told(const Result<Digest>& digest, const char* what) {
@@ -161,14 +200,31 @@ int told(const Result<Digest>& digest, const char* what) {
 void add_push(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
   CLI::App* command = add_command(app, "push", "Push a directory, a model or an image to a registry", kContentGroup);
-  command->add_option("layout", words->from, "Directory of files, OCI image layout, or archive from `docker save`")->required();
-  command->add_option("image", words->to, "Destination: HOST[:15000]/REPOSITORY:TAG, or /REPOSITORY:TAG to use --host")->required();
-  command->add_option("--include", words->selection.include, "Push only the files whose path matches this shell pattern (repeatable)")->allow_extra_args(false);
-  command->add_option("--exclude", words->selection.exclude, "Leave out the files and directories whose path or name matches this shell pattern (repeatable)")->allow_extra_args(false);
+  command->add_option("layout", words->from, "Directory of files, OCI image layout, or archive from `docker save`")
+      ->required();
+  command->add_option("image", words->to, "Destination: HOST[:15000]/REPOSITORY:TAG, or /REPOSITORY:TAG to use --host")
+      ->required();
+  command
+      ->add_option("--include", words->selection.include,
+                   "Push only the files whose path matches this shell pattern (repeatable)")
+      ->allow_extra_args(false);
+  command
+      ->add_option("--exclude", words->selection.exclude,
+                   "Leave out the files and directories whose path or name matches this shell pattern (repeatable)")
+      ->allow_extra_args(false);
+  command->add_flag("--all", words->all,
+                    "Push every image of the layout under its own name; the destination is then HOST[/PREFIX]");
   add_host_option(*command, words->host, "Push to this registry (HOST[:PORT]) if the image has no host");
-  command->footer("Example:\n  skopeo copy docker://debian:12 oci:debian\n  kraken push debian 127.0.0.1/library/debian:12\n  kraken push debian /library/debian:12\n  kraken push ./checkpoint /models/team/ranker:main\n\nPrints the manifest's digest.");
+  command->footer(
+      "Example:\n  skopeo copy docker://debian:12 oci:debian\n  kraken push debian 127.0.0.1/library/debian:12\n  "
+      "kraken push debian /library/debian:12\n  kraken push ./checkpoint /models/team/ranker:main\n\nPrints the "
+      "manifest's digest.");
   command->callback([&invocation, words] {
     invocation.run = [words] {
+      if (words->all) {
+        const auto pushed = push_all(*words);
+        return pushed ? int{kExitOk} : report(pushed.error(), "push");
+      }
       auto image = parse_image(words->to, words->host, Asked::kPush, is_plain_directory(words->from));
       if (!image) return refused(image.error());
       return told(push(*image, *words), "push");
@@ -179,14 +235,34 @@ void add_push(CLI::App& app, Invocation& invocation) {
 void add_pull(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
   CLI::App* command = add_command(app, "pull", "Pull and verify a directory, a model or an image", kContentGroup);
-  command->add_option("image", words->from, "Source: HOST[:16000]/REPOSITORY:TAG or @DIGEST; omit HOST to use --host")->required();
-  CLI::Option* layout = command->add_option("layout", words->to, "Layout directory to create or add to; required without --to or --load");
-  CLI::Option* load = command->add_option("--load", words->runtime, "Load the image into this runtime, named without its registry")->check(CLI::IsMember({"docker", "podman"}))->excludes(layout);
-  CLI::Option* to = command->add_option("--to", words->directory, "Write the artifact's files to this directory")->excludes(layout)->excludes(load);
-  command->add_option("--include", words->selection.include, "Pull only the files whose path matches this shell pattern (repeatable)")->allow_extra_args(false)->needs(to);
-  command->add_option("--exclude", words->selection.exclude, "Leave out the files and directories whose path or name matches this shell pattern (repeatable)")->allow_extra_args(false)->needs(to);
+  command->add_option("image", words->from, "Source: HOST[:16000]/REPOSITORY:TAG or @DIGEST; omit HOST to use --host")
+      ->required();
+  CLI::Option* layout =
+      command->add_option("layout", words->to, "Layout directory to create or add to; required without --to or --load");
+  CLI::Option* load =
+      command->add_option("--load", words->runtime, "Load the image into this runtime, named without its registry")
+          ->check(CLI::IsMember({"docker", "podman"}))
+          ->excludes(layout);
+  CLI::Option* to = command->add_option("--to", words->directory, "Write the artifact's files to this directory")
+                        ->excludes(layout)
+                        ->excludes(load);
+  command
+      ->add_option("--include", words->selection.include,
+                   "Pull only the files whose path matches this shell pattern (repeatable)")
+      ->allow_extra_args(false)
+      ->needs(to);
+  command
+      ->add_option("--exclude", words->selection.exclude,
+                   "Leave out the files and directories whose path or name matches this shell pattern (repeatable)")
+      ->allow_extra_args(false)
+      ->needs(to);
+  command->add_flag("--no-attachments", words->no_attachments,
+                    "Leave signatures and other referrers out of the layout");
   add_host_option(*command, words->host, "Pull from this agent or node (HOST[:PORT]) if the image has no host");
-  command->footer("Example:\n  kraken pull localhost/library/debian:12 /tmp/debian\n  kraken pull /library/debian:12 /tmp/debian\n  kraken pull /models/team/ranker:main --to ranker --include '*.safetensors'\n\nPrints the manifest's digest. Intact files are skipped, and interrupted ones are resumed.");
+  command->footer(
+      "Example:\n  kraken pull localhost/library/debian:12 /tmp/debian\n  kraken pull /library/debian:12 /tmp/debian\n "
+      " kraken pull /models/team/ranker:main --to ranker --include '*.safetensors'\n\nPrints the manifest's digest. "
+      "Intact files are skipped, and interrupted ones are resumed.");
   command->callback([&invocation, words] {
     if (words->to.empty() && words->directory.empty() && words->runtime.empty()) throw CLI::RequiredError("layout");
     invocation.run = [words] {

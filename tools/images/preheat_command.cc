@@ -12,6 +12,7 @@
 #include "src/hub/names.h"
 #include "tools/admin_session.h"
 #include "tools/asked.h"
+#include "tools/image_names.h"
 
 namespace kraken::tools {
 namespace preheat_command {
@@ -163,7 +164,9 @@ void add_preheat(CLI::App& app, Invocation& invocation) {
                         "team/app:v2 --agents 'web-*'\n\nExits with code 8 if agents failed. Interrupting the command "
                         "does not stop the job.",
                         preheat_command::start);
-  start->add_option("images", arguments->images, "REPOSITORY:TAG or REPOSITORY@DIGEST")->required();
+  start->add_option("images", arguments->images, "REPOSITORY:TAG or REPOSITORY@DIGEST")
+      ->type_name(kImageName)
+      ->required();
   start->add_flag("--nodes")->description("Download to the nodes, as every job does first");
   start
       ->add_option("--agents", arguments->agents,

@@ -7,6 +7,7 @@
 namespace kraken::tools {
 
 /// Presents the saved login to its host, unless KRAKEN_CERT is set, and a certificate to all others.
+/// Without either, it presents what Docker has for that host.
 Result<std::unique_ptr<client::Registry>> connect_registry(const client::Target& target, Repository repository,
                                                            net::Servers servers, Duration timeout);
 

@@ -8,6 +8,7 @@
 #include "tools/admin_session.h"
 #include "tools/command.h"
 #include "tools/confirm.h"
+#include "tools/image_names.h"
 #include "tools/job_follower.h"
 
 namespace kraken::tools {
@@ -40,8 +41,8 @@ int remove(const Words& words, const AdminSession& cluster) {
   if (!words.yes) {
     const auto content = cluster.call(api::kRepositories.show({words.name}));
     if (!content) return report(content.error(), what);
-    const auto answer = confirm(fmt::format("{} has {} tags and {} untagged manifests. Delete all?", words.name,
-                                            content->tags, content->untagged));
+    const auto answer = confirm(fmt::format("{} has {} tags and {} untagged manifests. Delete all?",
+                                            with_pod_names(words.name), content->tags, content->untagged));
     if (!answer) return report(answer.error(), what);
     if (!*answer) return report(Error{Code::kConflict, "nothing was deleted"});
   }
@@ -53,7 +54,7 @@ int remove(const Words& words, const AdminSession& cluster) {
     fmt::print(
         "{}: {} manifests deleted, with {} tags. Garbage collection frees the space later; `kraken gc free` does "
         "so now.\n",
-        words.name, removed->value("manifests", 0), removed->value("tags", 0));
+        with_pod_names(words.name), removed->value("manifests", 0), removed->value("tags", 0));
   }
   const int left = removed->value("left", 0);
   if (left == 0) return kExitOk;
@@ -72,8 +73,9 @@ int show_deleted(const Words& words, const AdminSession& cluster) {
     return kExitOk;
   }
   for (const auto& one : deleted->tags)
-    fmt::print("{}:{} ({}), deleted {} ago\n", words.name, one.tag, one.manifest, human_duration(one.deleted_s));
-  if (deleted->tags.empty()) fmt::print("{} has no recently deleted tags.\n", words.name);
+    fmt::print("{}:{} ({}), deleted {} ago\n", with_pod_names(words.name), one.tag, one.manifest,
+               human_duration(one.deleted_s));
+  if (deleted->tags.empty()) fmt::print("{} has no recently deleted tags.\n", with_pod_names(words.name));
   return kExitOk;
 }
 
@@ -84,7 +86,7 @@ int undelete(const Words& words, const AdminSession& cluster) {
     fmt::print("{}\n", message_text(*back, 2));
     return kExitOk;
   }
-  fmt::print("Restored {}: {}{}{}\n", words.name, back->manifest, back->tags.empty() ? "" : ", tagged ",
+  fmt::print("Restored {}: {}{}{}\n", with_pod_names(words.name), back->manifest, back->tags.empty() ? "" : ", tagged ",
              fmt::join(back->tags, ", "));
   return kExitOk;
 }
@@ -103,7 +105,7 @@ void add_repo(CLI::App& app, Invocation& invocation) {
     });
   };
   CLI::App* rm = add("rm", "Delete all tags and manifests of a repository", remove);
-  rm->add_option("name", words->name, "Repository name, such as team/app")->required();
+  rm->add_option("name", words->name, "Repository name, such as team/app")->type_name(kImageName)->required();
   rm->add_flag("--yes", words->yes, "Skip the confirmation prompt");
   rm->footer(
       "Example:\n"
@@ -111,11 +113,12 @@ void add_repo(CLI::App& app, Invocation& invocation) {
       "Images pushed during the deletion are kept. If interrupted, run the command again to resume.");
 
   CLI::App* deleted = add("deleted", "List deleted tags that can be restored", show_deleted);
-  deleted->add_option("name", words->name, "Repository name, such as team/app")->required();
+  deleted->add_option("name", words->name, "Repository name, such as team/app")->type_name(kImageName)->required();
   deleted->footer("Example:\n  kraken repo deleted team/app");
 
   CLI::App* back = add("undelete", "Restore a deleted tag or manifest", undelete);
   back->add_option("name", words->name, "Tag (team/app:v1), or manifest (team/app@sha256:...) to restore with its tags")
+      ->type_name(kImageName)
       ->required();
   back->footer(
       "Examples:\n"

@@ -1,5 +1,9 @@
 // kraken node and kraken agent: the two daemons.
 
+#include <sched.h>
+#include <sys/resource.h>
+
+#include <CLI/CLI.hpp>
 #include <cerrno>
 #include <condition_variable>
 #include <cstdio>
@@ -9,16 +13,11 @@
 #include <thread>
 #include <utility>
 
-#include <sched.h>
-#include <sys/resource.h>
-
-#include <CLI/CLI.hpp>
-
 #include "config/load.h"
 #include "config/shared_secret.h"
 #include "src/access/gate.h"
-#include "src/agent/agent.h"
 #include "src/agent/access/joining.h"
+#include "src/agent/agent.h"
 #include "src/base/log.h"
 #include "src/base/log_file.h"
 #include "src/net/file_pool.h"
@@ -57,21 +56,23 @@ struct StockOption {
 constexpr const char* kPortsAreKeys = "Ignored; set each role's port in the configuration, such as proxy.port";
 constexpr const char* kNoLabel = "Ignored; metrics have no such label";
 constexpr const char* kNoMutexes = "Ignored; applies only to the Go runtime";
-constexpr StockOption kNodeOptions[] = {{"--peer-ip", "node.host", "Override node.host, like --host"},
-                                        {"--blobserver-hostname", "node.host", "Override node.host; takes precedence over --peer-ip"},
-                                        {"--peer-port", "origin.peer_port", "Override origin.peer_port"},
-                                        {"--blobserver-port", "origin.port", "Override origin.port"},
-                                        {"--port", nullptr, kPortsAreKeys},
-                                        {"--zone", "node.zone", "Override node.zone"},
-                                        {"--cluster", nullptr, kNoLabel},
-                                        {"--mutex-profile-fraction", nullptr, kNoMutexes}};
-constexpr StockOption kAgentOptions[] = {{"--peer-ip", "agent.peer_host", "Override agent.peer_host"},
-                                         {"--peer-port", "agent.peer_port", "Override agent.peer_port"},
-                                         {"--agent-server-port", "agent.server_port", "Override agent.server_port"},
-                                         {"--agent-registry-port", "agent.registry_port", "Override agent.registry_port"},
-                                         {"--zone", "agent.zone", "Override agent.zone"},
-                                         {"--cluster", nullptr, kNoLabel},
-                                         {"--mutex-profile-fraction", nullptr, kNoMutexes}};
+constexpr StockOption kNodeOptions[] = {
+    {"--peer-ip", "node.host", "Override node.host, like --host"},
+    {"--blobserver-hostname", "node.host", "Override node.host; takes precedence over --peer-ip"},
+    {"--peer-port", "origin.peer_port", "Override origin.peer_port"},
+    {"--blobserver-port", "origin.port", "Override origin.port"},
+    {"--port", nullptr, kPortsAreKeys},
+    {"--zone", "node.zone", "Override node.zone"},
+    {"--cluster", nullptr, kNoLabel},
+    {"--mutex-profile-fraction", nullptr, kNoMutexes}};
+constexpr StockOption kAgentOptions[] = {
+    {"--peer-ip", "agent.peer_host", "Override agent.peer_host"},
+    {"--peer-port", "agent.peer_port", "Override agent.peer_port"},
+    {"--agent-server-port", "agent.server_port", "Override agent.server_port"},
+    {"--agent-registry-port", "agent.registry_port", "Override agent.registry_port"},
+    {"--zone", "agent.zone", "Override agent.zone"},
+    {"--cluster", nullptr, kNoLabel},
+    {"--mutex-profile-fraction", nullptr, kNoMutexes}};
 
 void add_stock_options(CLI::App& command, std::span<const StockOption> options, const std::shared_ptr<Words>& words) {
   for (const StockOption& option : options) {
@@ -82,7 +83,9 @@ void add_stock_options(CLI::App& command, std::span<const StockOption> options, 
         words->stock.emplace_back(option.key, values.back());
       }
     };
-    command.add_option_function<std::vector<std::string>>(option.name, take, option.meaning)->group("Uber Kraken compatibility")->allow_extra_args(false);
+    command.add_option_function<std::vector<std::string>>(option.name, take, option.meaning)
+        ->group("Uber Kraken compatibility")
+        ->allow_extra_args(false);
   }
 }
 
@@ -90,7 +93,8 @@ config::LoadOptions load_options(const Words& words, const std::string& role) {
   config::LoadOptions options;
   options.file = words.file;
   if (!words.secrets.empty()) options.secrets = words.secrets;
-  if (std::string zone; std::ifstream(words.zone_file) >> zone) options.overrides.emplace_back(role + ".zone", "\"" + zone + "\"");
+  if (std::string zone; std::ifstream(words.zone_file) >> zone)
+    options.overrides.emplace_back(role + ".zone", "\"" + zone + "\"");
   for (const auto& [key, value] : words.stock) options.overrides.emplace_back(key, "\"" + value + "\"");
   if (!words.host.empty()) options.overrides.emplace_back(role + ".host", "\"" + words.host + "\"");
   if (words.replace) options.overrides.emplace_back("raft.replace", "true");
@@ -105,7 +109,9 @@ log::Level level_of(const config::Log& log) {
                                 : log::Level::kInfo;
 }
 
-log::Format format_of(const config::Log& log) { return log.format == "json" ? log::Format::kJson : log::Format::kConsole; }
+log::Format format_of(const config::Log& log) {
+  return log.format == "json" ? log::Format::kJson : log::Format::kConsole;
+}
 
 Result<> open_log_file(const config::Log& settings, const char* role) {
   if (!settings.file.empty()) return log::open_file(settings.file);
@@ -128,13 +134,15 @@ std::string in_one_line(std::string text) {
   return text;
 }
 
-/// Reads the configuration again. What may change while the process runs does, in `running` too, and `apply` hears of it; a
-/// configuration with which the process would not start changes nothing.
+/// Reads the configuration again. What may change while the process runs does, in `running` too, and `apply` hears of
+/// it; a configuration with which the process would not start changes nothing.
 template <class C>
-void reload(C& running, const std::function<Result<config::Loaded<C>>()>& load, const std::function<void(const config::Reloaded&)>& apply) {
+void reload(C& running, const std::function<Result<config::Loaded<C>>()>& load,
+            const std::function<void(const config::Reloaded&)>& apply) {
   auto loaded = load();
   if (!loaded) {
-    log::error("config.not_reloaded", "what=\"keeping the previous configuration\" error=\"{}\"", in_one_line(loaded.error().detail));
+    log::error("config.not_reloaded", "what=\"keeping the previous configuration\" error=\"{}\"",
+               in_one_line(loaded.error().detail));
     return;
   }
   warn_of(*loaded, {});
@@ -142,7 +150,8 @@ void reload(C& running, const std::function<Result<config::Loaded<C>>()>& load, 
   if (!reloaded.changed.empty()) apply(reloaded);
   // Whoever asked for it wants an answer, whatever the level.
   log::write(log::Level::kInfo, "config.reloaded",
-             fmt::format("changed=\"{}\" at_next_start=\"{}\"", fmt::join(reloaded.changed, ", "), fmt::join(reloaded.at_next_start, ", ")));
+             fmt::format("changed=\"{}\" at_next_start=\"{}\"", fmt::join(reloaded.changed, ", "),
+                         fmt::join(reloaded.at_next_start, ", ")));
 }
 
 /// Connections, files and tables need more descriptors than the usual soft limit of 1024.
@@ -153,10 +162,10 @@ void raise_descriptor_limit() {
   ::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-/// A thread that is woken waits its turn instead of driving out one that runs: what it is woken for has become more by then. A node is
-/// many threads that hand each other work, so under load that is a tenth of its time (docs/performance.md); with an idle core it
-/// changes nothing. For all threads that come after, the log's too. Whoever started the process with another policy knows why. The errno
-/// of a refusal, or 0.
+/// A thread that is woken waits its turn instead of driving out one that runs: what it is woken for has become more by
+/// then. A node is many threads that hand each other work, so under load that is a tenth of its time
+/// (docs/performance.md); with an idle core it changes nothing. For all threads that come after, the log's too. Whoever
+/// started the process with another policy knows why. The errno of a refusal, or 0.
 int prefer_batches() {
   if (::sched_getscheduler(0) != SCHED_OTHER) return 0;
   const sched_param none{};
@@ -183,8 +192,10 @@ class Narrator {
       if (waits_for.empty()) {
         if (!ready) log::info("node.ready", "label={}", node.label());
         const std::string before = std::exchange(refuses, node.takes_no_pushes());
-        if (!refuses.empty() && refuses != before) log::warn("node.takes_no_pushes", "label={} why=\"{}\"", node.label(), refuses);
-        if (!ready || refuses != before) tell_service_manager(refuses.empty() ? "STATUS=ready" : "STATUS=ready, but " + refuses);
+        if (!refuses.empty() && refuses != before)
+          log::warn("node.takes_no_pushes", "label={} why=\"{}\"", node.label(), refuses);
+        if (!ready || refuses != before)
+          tell_service_manager(refuses.empty() ? "STATUS=ready" : "STATUS=ready, but " + refuses);
         tell = now + kPatience;
       } else if (now >= tell) {
         log::info("node.waiting", "label={} for=\"{}\"", node.label(), waits_for);
@@ -214,7 +225,8 @@ int run_node(const Words& words) {
   if (!label) return report(label.error()), kExitConfig;
   if (const auto secret = config::shared_secret(); !secret) return report(secret.error()), kExitConfig;
   if (const auto files = access::check_files(loaded->config.access); !files) return report(files.error()), kExitConfig;
-  if (const auto files = check_tls_files(loaded->config.tls, "node"); !files) return report(files.error(), "tls"), kExitConfig;
+  if (const auto files = check_tls_files(loaded->config.tls, "node"); !files)
+    return report(files.error(), "tls"), kExitConfig;
   config::NodeConfig running = loaded->config;
   const int refused = prefer_batches();
   log::configure(level_of(running.log), format_of(running.log), "node " + *label);
@@ -226,7 +238,8 @@ int run_node(const Words& words) {
   if (!opened) return report(opened.error(), "node " + *label), exit_code_at_start(opened.error());
   const std::unique_ptr<node::Node> node = *std::move(opened);
   if (auto started = node->start(); !started) return report(started.error(), "node " + *label);
-  // Its ports listen. Not at the first quorum: the first node of a new cluster would wait for the others, and whoever starts them for it.
+  // Its ports listen. Not at the first quorum: the first node of a new cluster would wait for the others, and whoever
+  // starts them for it.
   tell_service_manager("READY=1");
   const std::jthread watchdog = feed_watchdog(node->loops());
   {
@@ -241,7 +254,8 @@ int run_node(const Words& words) {
     const auto apply = [&](const config::Reloaded& reloaded) {
       log::change(level_of(running.log), format_of(running.log));
       node->reload_agent_settings(running);
-      if (reloaded.has_changed("origin.scheduler.") || reloaded.has_changed("access.") || reloaded.has_changed("p2p.")) node->reload(running);
+      if (reloaded.has_changed("origin.scheduler.") || reloaded.has_changed("access.") || reloaded.has_changed("p2p."))
+        node->reload(running);
     };
     const char* signal = wait_for_stop([&] {
       reload<config::NodeConfig>(running, load_again, apply);
@@ -260,7 +274,8 @@ config::LoadOptions agent_options(const Words& words) {
   config::LoadOptions options = load_options(words, "agent");
   std::error_code ec;
   // The service always names its file.
-  const bool is_absent = words.file == kAgentFile && !words.join.empty() && !std::filesystem::exists(words.file, ec) && !ec;
+  const bool is_absent =
+      words.file == kAgentFile && !words.join.empty() && !std::filesystem::exists(words.file, ec) && !ec;
   if (!words.file.empty() && !is_absent) return options;
   options.file = "/dev/null";
   const auto node = net::parse_host_port(words.join);
@@ -276,10 +291,15 @@ Result<config::Loaded<config::AgentConfig>> load_agent(config::LoadOptions& opti
 }
 
 /// Null: its certificate is none of the cluster's making.
-Result<std::unique_ptr<agent::Joining>> joining_of(const config::AgentConfig& config, const Words& words, std::string shared_secret, net::FilePool& pool) {
+Result<std::unique_ptr<agent::Joining>> joining_of(const config::AgentConfig& config, const Words& words,
+                                                   std::string shared_secret, net::FilePool& pool) {
   if (config.tls.dir.empty() || !config.tls.server.cert.path.empty()) return nullptr;
   const auto nodes = [config, named = words.join] { return agent::nodes_to_join(config, named); };
-  agent::Joining::Options options{.nodes = nodes, .folder = config.tls.dir, .label = config.agent.label, .token = std::nullopt, .shared_secret = std::move(shared_secret)};
+  agent::Joining::Options options{.nodes = nodes,
+                                  .folder = config.tls.dir,
+                                  .label = config.agent.label,
+                                  .token = std::nullopt,
+                                  .shared_secret = std::move(shared_secret)};
   if (options.label.empty()) options.label = config::host_identity().hostname;
   options.addresses = {config.agent.host, config.agent.peer_host};
   if (!config::is_address(config.agent.host) || config::is_every_address(config.agent.host))
@@ -324,12 +344,13 @@ int run_agent(const Words& words) {
   if (!opened) return report(opened.error(), "agent " + config.agent.host);
   const std::unique_ptr<agent::Agent> agent = *std::move(opened);
   if (auto started = agent->start(); !started) return report(started.error(), "agent " + config.agent.host);
-  log::info("agent.listening", "host={} registry={} peer={} server={}", config.agent.host, agent->ports().registry, agent->ports().peer,
-            agent->ports().server);
+  log::info("agent.listening", "host={} registry={} peer={} server={}", config.agent.host, agent->ports().registry,
+            agent->ports().peer, agent->ports().server);
   tell_service_manager("READY=1");
   const std::jthread watchdog = feed_watchdog(loops);
   net::Scope keeping(loops.at(0).executor());
-  if (*joining != nullptr) keeping.spawn("agent.certificate", (*joining)->keep([&agent] { agent->read_certificates(); }));
+  if (*joining != nullptr)
+    keeping.spawn("agent.certificate", (*joining)->keep([&agent] { agent->read_certificates(); }));
   options.again = true;
   const auto apply = [&](const config::Reloaded& reloaded) {
     log::change(level_of(config.log), format_of(config.log));
@@ -341,7 +362,9 @@ int run_agent(const Words& words) {
   });
   log::info("agent.stopping", "signal={}", signal);
   tell_service_manager("STOPPING=1");
-  tell_service_manager(fmt::format("EXTEND_TIMEOUT_USEC={}", (config.agent.drain + config.http.drain + std::chrono::minutes(1)) / std::chrono::microseconds(1)));
+  tell_service_manager(
+      fmt::format("EXTEND_TIMEOUT_USEC={}",
+                  (config.agent.drain + config.http.drain + std::chrono::minutes(1)) / std::chrono::microseconds(1)));
   agent->finish_pulls();
   keeping.stop_and_wait();
   agent->stop();
@@ -349,10 +372,12 @@ int run_agent(const Words& words) {
   return kExitOk;
 }
 
-CLI::App* add_daemon(CLI::App& app, Invocation& invocation, const char* name, const char* help, const std::shared_ptr<Words>& words,
-                     int (*run)(const Words&)) {
+CLI::App* add_daemon(CLI::App& app, Invocation& invocation, const char* name, const char* help,
+                     const std::shared_ptr<Words>& words, int (*run)(const Words&)) {
   CLI::App* command = add_command(app, name, help, kSetupGroup);
-  command->add_option("-c,--config", words->file, "Read this configuration file; `kraken config print` lists all settings")->required();
+  command
+      ->add_option("-c,--config", words->file, "Read this configuration file; `kraken config print` lists all settings")
+      ->required();
   command->add_option("--secrets", words->secrets, "Merge this file of passwords and tokens over the configuration");
   command->callback([&invocation, words, run] { invocation.run = [words, run] { return run(*words); }; });
   return command;
@@ -365,10 +390,13 @@ void add_node(CLI::App& app, Invocation& invocation) {
   CLI::App* command = add_daemon(app, invocation, "node", "Run a cluster node", words, run_node);
   command->add_option("--host", words->host, "Override node.host, so that one file serves several nodes");
   command->add_option("--label", words->label, "Override node.label");
-  command->add_flag("--watch-config", words->watches_config, "Reload whenever the configuration file changes, as a mounted ConfigMap does");
-  command->add_option("--zone-file", words->zone_file, "Override node.zone with the first word of this file, if it has one");
+  command->add_flag("--watch-config", words->watches_config,
+                    "Reload whenever the configuration file changes, as a mounted ConfigMap does");
+  command->add_option("--zone-file", words->zone_file,
+                      "Override node.zone with the first word of this file, if it has one");
   add_stock_options(*command, kNodeOptions, words);
-  command->add_flag("--replace", words->replace, "Replace this label's permanently lost metadata, starting from an empty directory");
+  command->add_flag("--replace", words->replace,
+                    "Replace this label's permanently lost metadata, starting from an empty directory");
   command->footer(
       "Examples:\n"
       "  kraken node --config /etc/kraken/node.yaml\n"
@@ -379,11 +407,17 @@ void add_node(CLI::App& app, Invocation& invocation) {
 
 void add_agent(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_daemon(app, invocation, "agent", "Run an agent, which serves image pulls on this host", words, run_agent);
+  CLI::App* command =
+      add_daemon(app, invocation, "agent", "Run an agent, which serves image pulls on this host", words, run_agent);
   command->add_option("--host", words->host, "Override agent.host");
-  command->add_option("--join", words->join, "Enroll through this node (HOST:15000) instead of the configured nodes")->envname("KRAKEN_JOIN");
-  command->add_option("--token", words->token, "Enroll with this token from `kraken cert token --agents`; needed until the agent has a certificate")->envname("KRAKEN_TOKEN");
-  command->add_option("--zone-file", words->zone_file, "Override agent.zone with the first word of this file, if it has one");
+  command->add_option("--join", words->join, "Enroll through this node (HOST:5000) instead of the configured nodes")
+      ->envname("KRAKEN_JOIN");
+  command
+      ->add_option("--token", words->token,
+                   "Enroll with this token from `kraken cert token --agents`; needed until the agent has a certificate")
+      ->envname("KRAKEN_TOKEN");
+  command->add_option("--zone-file", words->zone_file,
+                      "Override agent.zone with the first word of this file, if it has one");
   add_stock_options(*command, kAgentOptions, words);
   command->get_option("--config")->required(false);
   command->callback([&invocation, words] {
@@ -394,7 +428,7 @@ void add_agent(CLI::App& app, Invocation& invocation) {
       "Examples:\n"
       "  kraken agent --config /etc/kraken/agent.yaml &\n"
       "  docker pull localhost:16000/library/app:v1\n"
-      "  kraken agent --join 10.0.0.1:15000 --token K1...\n\n"
+      "  kraken agent --join 10.0.0.1:5000 --token K1...\n\n"
       "SIGTERM or SIGINT shuts down gracefully; a second signal exits immediately.\n"
       "SIGHUP reloads the configuration. Exits with 3 if the configuration is invalid.");
 }

@@ -6,6 +6,7 @@
 
 #include "src/hub/names.h"
 #include "tools/admin_session.h"
+#include "tools/image_names.h"
 #include "tools/teams/team_output.h"
 
 namespace kraken::tools {
@@ -30,7 +31,7 @@ void add_change(CLI::App& cache, Invocation& invocation, const std::string& verb
     return kExitOk;
   };
   CLI::App* command = add_admin_command(cache, invocation, verb, help, run);
-  command->add_option("name", *name, "Image, by tag or digest")->required();
+  command->add_option("name", *name, "Image, by tag or digest")->type_name(kImageName)->required();
   command->footer(fmt::format("Example:\n  kraken cache {} hub/library/debian:12", verb));
 }
 
@@ -55,8 +56,9 @@ void add_cache(CLI::App& app, Invocation& invocation) {
   add_admin_command(*cache, invocation, "open",
                     "Let the cluster's rules decide on private images whose upstream no longer checks pull secrets",
                     open)
-      ->footer("Example:\n  kraken cache open 'ns--registry.example.com/**'")
+      ->footer("Example:\n  kraken cache open 'registry.example.com/**'")
       ->add_option("pattern", *pattern, "Repository or pattern")
+      ->type_name(kImageName)
       ->required();
   add_change(*cache, invocation, "pin", "Keep a cached image from expiry and eviction", api::kCache.pin,
              [](const api::Pinned&) { return "is pinned; the nodes fetch what they lack of it"; });

@@ -8,6 +8,7 @@
 #include "tools/admin_session.h"
 #include "tools/command.h"
 #include "tools/confirm.h"
+#include "tools/image_names.h"
 #include "tools/job_follower.h"
 
 namespace kraken::tools {
@@ -150,8 +151,6 @@ void add_gc(CLI::App& app, Invocation& invocation) {
       cluster.timeout = std::chrono::minutes(5);  // a million blobs may wait
       return handler(*words, cluster);
     });
-    command->add_flag_callback(
-        "--json", [&invocation] { invocation.output = Output::kJson; }, "Print JSON, like -o json");
     return command;
   };
   add("status", "Show unreferenced blobs and when they will be deleted", show_status)
@@ -166,6 +165,7 @@ void add_gc(CLI::App& app, Invocation& invocation) {
 
   CLI::App* freed = add("free", "Free the space of deleted images now, giving up undelete", free_space);
   freed->add_option("pattern", words->pattern, "Repository or pattern; blobs that another repository has are kept")
+      ->type_name(kImageName)
       ->required();
   freed->add_flag("--yes", words->yes, "Skip the confirmation prompt");
   freed->add_flag("--untagged", words->untagged, "First delete the images that have no tag");

@@ -8,6 +8,7 @@
 #include "tools/admin_session.h"
 #include "tools/command.h"
 #include "tools/confirm.h"
+#include "tools/image_names.h"
 #include "tools/job_follower.h"
 #include "tools/teams/team_output.h"
 
@@ -93,7 +94,7 @@ Result<int> set_rule(const std::shared_ptr<Words>& words, const AdminSession& cl
 
 Result<int> remove_rule(const std::shared_ptr<Words>& words, const AdminSession& cluster) {
   KR_TRY(const auto applied, cluster.call(api::kTeams.remove_retention(words->rule)));
-  return print_applied(cluster, "retention", applied, words->rule.repositories + " has no stored retention rule\n");
+  return print_removed(cluster, "retention", applied, words->rule.repositories + " has no stored retention rule\n");
 }
 
 Result<int> list_rules(const AdminSession& cluster) {
@@ -123,7 +124,8 @@ void add_retention(CLI::App& app, Invocation& invocation) {
   command->add_flag("--dry-run", words->dry_run, "List what would be deleted without deleting it");
   command->add_flag("--yes", words->yes, "Skip the confirmation prompt");
   api::Teams::Retention& rule = words->rule;
-  command->add_option("pattern", rule.repositories, "Limit it to these repositories; a team's administrator must");
+  command->add_option("pattern", rule.repositories, "Limit it to these repositories; a team's administrator must")
+      ->type_name(kImageName);
   command->footer("Examples:\n  kraken retention run --dry-run\n  kraken retention run --yes 'team-a/**'");
 
   CLI::App* set =
@@ -134,7 +136,7 @@ void add_retention(CLI::App& app, Invocation& invocation) {
       add_admin_command(*retention, invocation, "rm", "Remove a stored rule", std::bind_front(remove_rule, words))
           ->footer("Example:\n  kraken retention rm 'team-a/**'");
   for (CLI::App* change : {set, remove})
-    change->add_option("pattern", rule.repositories, "The repositories of the rule")->required();
+    change->add_option("pattern", rule.repositories, "The repositories of the rule")->type_name(kImageName)->required();
   set->add_option("--tags", rule.tags, "Delete only tags that match this regular expression (default: all)");
   set->add_option("--newest", rule.newest, "Keep this many of those tags in each repository");
   set->add_option("--pushed-within", rule.pushed_within, "Keep those that were pushed within this period");

@@ -20,4 +20,11 @@ inline int print_applied(const AdminSession& cluster, std::string_view schema, c
   return partial_unless_empty(applied.behind, "the change is saved, but not yet applied on");
 }
 
+/// The same after a removal, whose warning says that there was nothing to remove.
+inline int print_removed(const AdminSession& cluster, std::string_view schema, const teams::Applied& applied,
+                         std::string_view text) {
+  const int code = print_applied(cluster, schema, applied, applied.warning.empty() ? text : "");
+  return applied.warning.empty() ? code : int{kExitNotFound};
+}
+
 }  // namespace kraken::tools

@@ -2,6 +2,9 @@
 
 #include <CLI/CLI.hpp>
 
+#include "config/values.h"
+#include "src/base/human.h"
+#include "tools/image_names.h"
 #include "tools/teams/team_output.h"
 
 namespace kraken::tools {
@@ -50,8 +53,10 @@ Result<int> change_quota(const std::shared_ptr<QuotaArguments>& arguments,
                          const api::Typed<api::Teams::Quota, teams::Applied>& route, const AdminSession& cluster) {
   const auto& [pattern, size] = *arguments;
   KR_TRY(const auto applied, cluster.call(route({pattern, size})));
+  if (size.empty()) return print_removed(cluster, "quota", applied, pattern + " has no quota\n");
+  KR_TRY(const std::uint64_t bytes, config::parse_bytes(size));
   return print_applied(cluster, "quota", applied,
-                       pattern + (size.empty() ? " has no quota" : " may store " + size) + "\n");
+                       fmt::format("{} may store {}\n", pattern, human_bytes(static_cast<double>(bytes))));
 }
 
 Result<int> cancel_uploads(const std::shared_ptr<QuotaArguments>& arguments, const AdminSession& cluster) {
@@ -69,7 +74,8 @@ void add_usage(CLI::App& app, Invocation& invocation) {
   add_admin_command(app, invocation, "usage", "Show storage and the last hour's traffic by team and subject",
                     std::bind_front(show_usage, arguments, false), kTeamsGroup)
       ->footer("Examples:\n  kraken usage\n  kraken usage 'team-a/**'")
-      ->add_option("pattern", arguments->name, "Count only these repositories, and list each");
+      ->add_option("pattern", arguments->name, "Count only these repositories, and list each")
+      ->type_name(kImageName);
 
   CLI::App* quota = add_command(app, "quota", "Limit what teams store", kTeamsGroup)->require_subcommand(1);
   CLI::App* set = add_admin_command(*quota, invocation, "set", "Set a quota",
@@ -79,7 +85,9 @@ void add_usage(CLI::App& app, Invocation& invocation) {
                                        std::bind_front(change_quota, arguments, api::kTeams.remove_quota))
                          ->footer("Example:\n  kraken quota rm 'team-a/**'");
   for (CLI::App* command : {set, remove})
-    command->add_option("pattern", arguments->name, "The repositories that share the quota")->required();
+    command->add_option("pattern", arguments->name, "The repositories that share the quota")
+        ->type_name(kImageName)
+        ->required();
   set->add_option("size", arguments->size, "Limit, such as 500GB")->required();
   add_admin_command(*quota, invocation, "ls", "List the quotas and their use",
                     std::bind_front(show_usage, arguments, true))

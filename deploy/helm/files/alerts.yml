@@ -224,6 +224,37 @@ groups:
           summary: No backup has been verified for eight days.
           description: Run `kraken backup verify`.
 
+      - alert: KrakenTeamNearQuota
+        expr: max by (kraken_cluster, team) (kraken_team_stored_bytes) / max by (kraken_cluster, team) (kraken_team_quota_bytes) > 0.9
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.team }} has used {{ $value | humanizePercentage }} of its quota."
+          description: Run `kraken usage`.
+
+      - alert: KrakenTokenExpiring
+        expr: min by (kraken_cluster, token) (kraken_token_expiry_timestamp_seconds) - time() < 7 * 86400 > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "The robot token {{ $labels.token }} is in use, and expires within a week."
+          description: Run `kraken token rotate`.
+
+      - alert: KrakenPullSecretChecksFailing
+        expr: sum by (kraken_cluster) (rate(kraken_pull_secret_checks_total{result="failed"}[5m])) > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: Pull secrets cannot be checked, so private images bypass the cluster.
+          description: Run `kraken backend check`.
+
+      - alert: KrakenRequestsQueueing
+        expr: rate(kraken_http_queue_seconds_total{kraken_role="node"}[5m]) > 1
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "On average, {{ $value | humanize }} requests wait for their turn on {{ $labels.instance }}."
+          description: Run `kraken top`, and add cores or nodes.
+
       - alert: KrakenAgentsMissing
         expr: sum by (kraken_cluster) (kraken_agents) <= 0.8 * (sum by (kraken_cluster) (kraken_agents offset 1d) > 0)
         for: 15m

@@ -116,6 +116,7 @@ void add_up(ClusterStatus& status, const NodeStatus& node) {
     if (std::ranges::find(lost, digest) == lost.end()) lost.push_back(digest);
   }
   if (node.traffic) status.traffic->add(*node.traffic);
+  if (node.last_hour) status.last_hour = status.last_hour.value_or(PullTotals()) + *node.last_hour;
   for (const RemoteStatus& remote : node.remotes)
     add_up(entry_like(status.remotes, remote, &RemoteStatus::name), remote);
   if (node.leaves) return;

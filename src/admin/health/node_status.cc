@@ -249,7 +249,11 @@ NodeStatus describe(const StatusDeps& deps, const Condition& condition) {
   out.agents.emplace();
   for (const AgentSeen& agent : std::span(agents).first(std::min(agents.size(), kAgentsListed)))
     out.agents->push_back({agent.name, agent.address, agent.problem, "", in_seconds(agent.heard),
-                           agent.health != nullptr, agent.identity});
+                           agent.health != nullptr, agent.identity,
+                           agent.health ? agent.health->peer_port : std::uint16_t{0}});
+  out.last_hour = deps.last_hour ? deps.last_hour() : PullTotals();
+  for (const AgentSeen& agent : agents)
+    if (agent.health && agent.health->last_hour) out.last_hour = *out.last_hour + *agent.health->last_hour;
   out.failure_tolerance = failure_tolerance(out, deps);
   Problems problems = current_problems(out, deps, condition);
   out.traffic = assess_traffic(deps.self, deps.traffic(), agents, problems);

@@ -55,7 +55,7 @@ std::span<const ProblemKind> problem_kinds() {
       {"fenced", "ticket", "kraken doctor", "A replica has diverged from the others and no longer serves its shard.",
        "Follow the message. See docs/design/consensus.md."},
       {"backend", "ticket", "kraken backend check",
-       "A storage backend cannot be set up or written, or lacks its ownership marker.",
+       "An upstream cannot be used, or a storage backend cannot be set up or written, or lacks its ownership marker.",
        "Restore the service or its credentials. Pending writes stay on the nodes and are retried."},
       {"remote", "ticket", "kraken task ls", "A replication target is unreachable or rejects an image.",
        "Restore the target or its credentials. Pending changes are retried."},

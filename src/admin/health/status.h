@@ -54,7 +54,7 @@ struct StatusMember {
 };
 
 struct SwarmSeen {
-  std::size_t agents = 0;     // distinct peers that announced and have not expired
+  std::size_t agents = 0;  // distinct peers that announced and have not expired
   std::size_t torrents = 0;
 };
 
@@ -70,15 +70,15 @@ struct Condition {
   std::vector<vitals::Disk> disks;
   std::map<std::string, std::string> backends = {};  // those to which pushes cannot be brought now, and why
   std::vector<remotes::RemoteState> remotes = {};
-  std::vector<std::string> conflicts = {};  // pushes that another cluster's replaced lately
-  std::string certificate = {};             // what is wrong with it; empty: nothing
-  std::string users_file = {};              // why access.htpasswd cannot be used
-  std::string audit_log = {};               // why the audit log cannot be written
-  std::string open_peers = {};              // kOpenPeers; empty: pieces go to those who may have them
+  std::vector<std::string> conflicts = {};         // pushes that another cluster's replaced lately
+  std::string certificate = {};                    // what is wrong with it; empty: nothing
+  std::string users_file = {};                     // why access.htpasswd cannot be used
+  std::string audit_log = {};                      // why the audit log cannot be written
+  std::string open_peers = {};                     // kOpenPeers; empty: pieces go to those who may have them
   std::vector<std::string> foreign_backends = {};  // sentences: why collected blobs stay there
   std::map<std::string, WallTime> expiries = {};   // of certificates, by name
   std::vector<Problem> problems = {};              // all that have no field above
-  std::vector<std::string> notes = {};  // for the operator; they leave the cluster healthy
+  std::vector<std::string> notes = {};             // for the operator; they leave the cluster healthy
 };
 
 /// In StatusDeps::settings, each member of the hashstate has this key, followed by its label.
@@ -87,36 +87,37 @@ inline constexpr std::string_view kHashstatePrefix = "hashstate.";
 struct StatusDeps {
   group::Node* groups = nullptr;
   http::Client* client = nullptr;
-  std::string self;                     // label
+  std::string self;                                    // label
   std::function<std::vector<StatusMember>()> members;  // all nodes of the ring, this one too, and those that leave it
   /// One that leaves does not answer. True: nothing needs it any more, so it was stopped.
   std::function<bool(const std::string& label)> may_be_gone;
-  ring::Addresses addresses;            // of every node's admin port, or of who passes requests on to it
+  ring::Addresses addresses;  // of every node's admin port, or of who passes requests on to it
   std::function<Condition()> condition;
   std::size_t max_replica = 3;
   std::string zone = {};
-  std::string hash;                     // hashring.hash
-  std::string incarnation;              // hexadecimal
-  std::string blob_store;               // hexadecimal
+  std::string hash;                                          // hashring.hash
+  std::string incarnation;                                   // hexadecimal
+  std::string blob_store;                                    // hexadecimal
   std::vector<std::pair<std::string, std::uint16_t>> roles;  // name and port
   std::function<SwarmSeen()> swarm;
-  std::function<std::vector<AgentSeen>()> agents;  // by name
-  std::function<std::size_t()> uploads; // in progress on this node
+  std::function<std::vector<AgentSeen>()> agents;                      // by name
+  std::function<std::size_t()> uploads;                                // in progress on this node
   std::function<std::map<std::string, std::uint64_t>()> pull_secrets;  // checks by result; may be unset
   std::function<RepairStatus()> repair;
-  std::function<Traffic()> traffic;     // of this node's own clients
-  std::function<std::string()> backup;  // a JSON object about the whole cluster; unset: nothing
+  std::function<Traffic()> traffic;       // of this node's own clients
+  std::function<PullTotals()> last_hour;  // of this node alone
+  std::function<std::string()> backup;    // a JSON object about the whole cluster; unset: nothing
   MonotonicTime started{};
 
   std::shared_ptr<Monitor> monitor;  // the rest is for its checks
   metadata::Client* metadata = nullptr;
   const metadata::SettingsFollower* followed = nullptr;
   net::FilePool* pool = nullptr;
-  std::function<bool()> is_listening;                            // on all ports
-  std::function<std::map<std::string, std::string>()> settings;  // that must match on all nodes
-  std::function<std::map<std::string, double>()> weights;        // of the hashstate, by label
-  Duration hashstate_grace{};                                    // how long hashstates may differ
-  std::map<std::string, bool> backends;                          // by name: whether it is written
+  std::function<bool()> is_listening;                                      // on all ports
+  std::function<std::map<std::string, std::string>()> settings;            // that must match on all nodes
+  std::function<std::map<std::string, double>()> weights;                  // of the hashstate, by label
+  Duration hashstate_grace{};                                              // how long hashstates may differ
+  std::map<std::string, bool> backends;                                    // by name: whether it is written
   std::function<std::string(const metadata::state::TaskRow&)> backend_of;  // empty: the task needs none
   std::string metadata_path;
   /// Of the blob files whose digests' first 16 bits are in [first, last]. Blocks.

@@ -8,6 +8,7 @@
 #include <set>
 #include <vector>
 
+#include "src/base/last_hour.h"
 #include "src/base/outcomes.h"
 
 namespace kraken::admin {
@@ -151,8 +152,9 @@ struct AgentStatus {
   double heard_s = 0;
   bool reports_traffic = false;
   std::string identity{};  // the label in its certificate
+  std::uint16_t peer_port = 0;
   void fields(this auto& s, auto each) {
-    KR_REQUIRED(name, address, heard_s) KR_SPARSE(problem, node, reports_traffic, identity)
+    KR_REQUIRED(name, address, heard_s) KR_SPARSE(problem, node, reports_traffic, identity, peer_port)
   }
   bool is_overdue() const { return heard_s > 45; }  // agents report every 30 s
 };
@@ -288,6 +290,7 @@ struct NodeStatus {
   std::optional<Counters> counters{};
   std::optional<std::vector<AgentStatus>> agents{};  // ClusterStatus has these two merged instead
   std::vector<ShardView> shards{};
+  std::optional<PullTotals> last_hour{};  // with that of its agents
   void fields(this auto& s, auto each) {
     KR_REQUIRED(label, host, weight, up) KR_SPARSE(error, leaves) if (!s.up) return;
     KR_REQUIRED(version, incarnation, blob_store, uptime_s, ready, roles, ring, groups, peers, disk, resident_bytes)
@@ -296,7 +299,7 @@ struct NodeStatus {
     KR_SPARSE(commit, not_ready, not_ready_code, takes_no_pushes, takes_no_pushes_code, backends, remotes, conflicts)
     KR_SPARSE(certificate, users_file, audit_log, open_peers, foreign_backends, certificates, rollout, links, zone)
     KR_SPARSE(hashring, fenced, closed_ports, tasks, backend_states, failure_tolerance, traffic, problems, counters)
-    KR_SPARSE(agents_known, agents, shards)
+    KR_SPARSE(agents_known, agents, shards, last_hour)
   }
 };
 
@@ -343,11 +346,12 @@ struct ClusterStatus {
   std::optional<ClusterHealth> health{};
   std::optional<RawJson> backup{};  // of src/backup
   std::optional<RolloutStatus> rollout{};
+  std::optional<PullTotals> last_hour{};
   bool is_brief = false;
   void fields(this auto& s, auto each) {
     KR_REQUIRED(words, asked, nodes, summary, repair)
     KR_ADDED(links, remotes, tasks, backends, problems)
-    KR_SPARSE(next, zone_risks, at, traffic, health, backup, rollout) if (s.is_brief) return;
+    KR_SPARSE(next, zone_risks, at, traffic, health, backup, rollout, last_hour) if (s.is_brief) return;
     KR_REQUIRED(shards) KR_ADDED(agents)
   }
   /// Its epoch is 0 if no node has a ring.

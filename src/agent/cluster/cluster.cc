@@ -1,7 +1,6 @@
 #include "src/agent/cluster/cluster.h"
 
 #include <algorithm>
-
 #include <nlohmann/json.hpp>
 
 #include "http/errors.h"
@@ -24,7 +23,8 @@ constexpr Duration kPendingMax = 15min;  // stock's agents poll so long (facts Â
 MonotonicTime now() { return system_clock().monotonic(); }
 
 NodeRequest metainfo_request(const std::string& ns, const Digest& digest, HashQuery query) {
-  return {.target = fmt::format("/namespace/{}/blobs/{}/metainfo?hashes={}{}", http::path_escape(ns), digest.str(), query.known, query.waits ? "&wait=true" : ""),
+  return {.target = fmt::format("/namespace/{}/blobs/{}/metainfo?hashes={}{}", http::path_escape(ns), digest.str(),
+                                query.known, query.waits ? "&wait=true" : ""),
           .key = digest.prefix(),
           .bytes_max = TorrentInfo::kJsonBytesMax,
           .kind = query.waits ? NodeRequest::Kind::kHeld : NodeRequest::Kind::kNormal};
@@ -61,14 +61,15 @@ net::Task<p2p::AnnounceReply> Cluster::announce(InfoHash infohash, Digest digest
   if (!claim.repository.empty()) body["namespace"] = claim.repository;
   if (claim.wants_capability) body["capability"] = true;
   if (claim.is_growing) body["growing"] = true;
-  NodeRequest question{.method = http::Method::kPost,
-                       .target = "/announce/" + infohash.hex(),
-                       // Ours: a node then hands out one holder first and leaves the rest to the swarm (src/tracker/routes.h).
-                       .headers = {{"Content-Type", "application/json"}, {"Kraken-Swarm", "1"}},
-                       .body = body.dump(),
-                       .key = digest.prefix(),
-                       .bytes_max = kAnnounceBytesMax,
-                       .is_optional = true};
+  NodeRequest question{
+      .method = http::Method::kPost,
+      .target = "/announce/" + infohash.hex(),
+      // Ours: a node then hands out one holder first and leaves the rest to the swarm (src/tracker/routes.h).
+      .headers = {{"Content-Type", "application/json"}, {"Kraken-Swarm", "1"}},
+      .body = body.dump(),
+      .key = digest.prefix(),
+      .bytes_max = kAnnounceBytesMax,
+      .is_optional = true};
   auto answer = co_await requests_.send(*hosts_.trackers, std::move(question));
   KR_CO_CHECK(answer);
   if (answer->status != 200) co_return std::unexpected(http::error_from(answer->status, answer->body, "announce"));
@@ -93,7 +94,8 @@ p2p::AnnounceReply Cluster::parse_reply(const nlohmann::json& reply) {
 net::Task<TorrentInfo> Cluster::describe(std::string ns, Digest digest, HashQuery query) {
   NodeRequest question = metainfo_request(ns, digest, query);
   auto asked = co_await requests_.send(*hosts_.trackers, question);
-  if (!asked && asked.error().code == Code::kUnavailable && knows_origins() && !query.waits && !asked.error().is_refusal() && silence() < NodeHealth::kDownAfter) {
+  if (!asked && asked.error().code == Code::kUnavailable && knows_origins() && !query.waits &&
+      !asked.error().is_refusal() && silence() < NodeHealth::kDownAfter) {
     // The trackers may be all that is unreachable. If a node serves the blob, its origin port has the metainfo too.
     question.target.insert(0, "/internal");
     const auto served = co_await net::with_deadline(NodeHealth::kProbeAfter, part(ns, digest, 0, 1, requests_.home));
@@ -104,7 +106,8 @@ net::Task<TorrentInfo> Cluster::describe(std::string ns, Digest digest, HashQuer
   KR_CO_CHECK(check_metainfo_status(answer, digest));
   KR_CO_TRY(TorrentInfo info, TorrentInfo::parse(answer.body));
   if (info.metainfo.digest != digest || info.first > query.known)
-    co_return fail(Code::kProtocol, "requested metainfo for {}, but the tracker returned metainfo for {}", digest.str(), info.metainfo.digest.str());
+    co_return fail(Code::kProtocol, "requested metainfo for {}, but the tracker returned metainfo for {}", digest.str(),
+                   info.metainfo.digest.str());
   co_return info;
 }
 
@@ -122,14 +125,16 @@ net::Task<TorrentInfo> Cluster::describe_when_known(std::string ns, Digest diges
   for (const MonotonicTime began = now();;) {
     auto info = co_await describe(ns, digest, {.known = known_hashes});
     if (info || info.error().code != Code::kPending) co_return info;
-    if (now() - began > kPendingMax) co_return fail(Code::kUnavailable, "{} is still being fetched by the cluster after 15 minutes", digest.str());
+    if (now() - began > kPendingMax)
+      co_return fail(Code::kUnavailable, "{} is still being fetched by the cluster after 15 minutes", digest.str());
     KR_CO_CHECK(co_await net::sleep_for(jittered(std::clamp<Duration>((now() - began) / 8, 20ms, 5s))));
   }
 }
 
 net::Task<void> Cluster::check_ready(Hosts& hosts, std::string role) {
   NodeRequest question{.target = "/readiness", .key = requests_.home};
-  KR_CO_TRY(const auto answer, co_await net::with_deadline(NodeHealth::kStuckAfter, requests_.send(hosts, std::move(question)), role));
+  KR_CO_TRY(const auto answer,
+            co_await net::with_deadline(NodeHealth::kStuckAfter, requests_.send(hosts, std::move(question)), role));
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, role));
   co_return Result<>{};
 }
@@ -147,28 +152,48 @@ http::Headers json_headers() { return {{"Content-Type", "application/json"}}; }
 
 net::Task<std::string> Cluster::tell(std::string presence, std::size_t key) {
   requests_.home = key;
-  NodeRequest question{.method = http::Method::kPost, .target = kAgentsPath, .headers = json_headers(), .body = std::move(presence), .key = key, .bytes_max = 16 << 20, .is_optional = true};
+  NodeRequest question{.method = http::Method::kPost,
+                       .target = kAgentsPath,
+                       .headers = json_headers(),
+                       .body = std::move(presence),
+                       .key = key,
+                       .bytes_max = 16 << 20,
+                       .is_optional = true};
   KR_CO_TRY(auto answer, co_await requests_.send(*hosts_.trackers, std::move(question)));
-  if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, "reporting this agent to a node"));
+  if (answer.status != 200)
+    co_return std::unexpected(http::error_from(answer.status, answer.body, "reporting this agent to a node"));
   co_return std::move(answer.body);
 }
 
-net::Task<std::string> Cluster::post_tracker(std::string path, std::string body, std::optional<std::size_t> key, NodeRequest::Kind kind) {
-  NodeRequest question{.method = http::Method::kPost, .target = path, .body = std::move(body), .key = key.value_or(requests_.home), .bytes_max = 16 << 20, .kind = kind};
+net::Task<std::string> Cluster::post_tracker(std::string path, std::string body, std::optional<std::size_t> key,
+                                             NodeRequest::Kind kind) {
+  NodeRequest question{.method = http::Method::kPost,
+                       .target = path,
+                       .body = std::move(body),
+                       .key = key.value_or(requests_.home),
+                       .bytes_max = 16 << 20,
+                       .kind = kind};
   KR_CO_TRY(auto answer, co_await requests_.send(*hosts_.trackers, std::move(question)));
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, path));
   co_return std::move(answer.body);
 }
 
-net::Task<void> Cluster::tell_all(std::string presence) {
-  KR_CO_TRY(const auto nodes, co_await net::with_deadline(NodeHealth::kFallBackAfter, hosts_.trackers->in_order(0)));
-  const NodeRequest question{.method = http::Method::kPost, .target = kAgentsPath, .headers = json_headers(), .body = std::move(presence)};
+net::Task<std::vector<net::HostPort>> Cluster::tell_all(std::string presence, std::vector<net::HostPort> nodes) {
+  if (nodes.empty()) {
+    KR_CO_TRY(nodes, co_await net::with_deadline(NodeHealth::kFallBackAfter, hosts_.trackers->in_order(0)));
+  }
+  const NodeRequest question{
+      .method = http::Method::kPost, .target = kAgentsPath, .headers = json_headers(), .body = std::move(presence)};
   std::deque<Hosts> each;
   std::vector<net::Task<NodeResponse>> requests;
-  for (const net::HostPort& node : nodes) requests.push_back(net::with_deadline(NodeHealth::kFallBackAfter, requests_.send(each.emplace_back(std::vector{node}), question)));
-  for (const auto& told : co_await net::parallel(std::move(requests), nodes.size()))
-    if (!told) log::debug("agent.not_told", "error={}", told.error().to_string());
-  co_return Result<>{};
+  for (const net::HostPort& node : nodes)
+    requests.push_back(
+        net::with_deadline(NodeHealth::kFallBackAfter, requests_.send(each.emplace_back(std::vector{node}), question)));
+  const auto told = co_await net::parallel(std::move(requests), nodes.size());
+  std::vector<net::HostPort> silent;
+  for (std::size_t i = 0; i < nodes.size(); ++i)
+    if (!told[i]) silent.push_back(nodes[i]);
+  co_return silent;
 }
 
 // --- the build-index
@@ -196,8 +221,10 @@ net::Task<Cluster::Tag> Cluster::ask_tag(QualifiedTag tag, NodeRequest question)
   KR_CO_TRY(const auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
   const auto stale = registry::stale_headers(answer.headers);
   if (answer.status == 404) co_return Tag{std::nullopt, stale};
-  if (answer.status == 403 && answer.headers.has(http::kRefusedHeader)) co_return std::unexpected(Error{Code::kDenied, answer.body, Refused::kObject});
-  if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, fmt::format("tag {}", tag.str())));
+  if (answer.status == 403 && answer.headers.has(http::kRefusedHeader))
+    co_return std::unexpected(Error{Code::kDenied, answer.body, Refused::kObject});
+  if (answer.status != 200)
+    co_return std::unexpected(http::error_from(answer.status, answer.body, fmt::format("tag {}", tag.str())));
   const std::size_t line_end = answer.body.find('\n');
   KR_CO_TRY(auto digest, digest_in(std::string_view(answer.body).substr(0, line_end)));
   std::string manifest = line_end == std::string::npos ? "" : answer.body.substr(line_end + 1);
@@ -207,12 +234,18 @@ net::Task<Cluster::Tag> Cluster::ask_tag(QualifiedTag tag, NodeRequest question)
 }
 
 net::Task<Cluster::Tag> Cluster::tag(QualifiedTag tag, std::string known_manifest) {
-  NodeRequest question{.target = tag_path(tag), .headers = tag_headers(registry::kTagsStrict, std::move(known_manifest)), .kind = NodeRequest::Kind::kHeld};
+  NodeRequest question{.target = tag_path(tag),
+                       .headers = tag_headers(registry::kTagsStrict, std::move(known_manifest)),
+                       .kind = NodeRequest::Kind::kHeld};
   co_return co_await ask_tag(std::move(tag), std::move(question));
 }
 
-net::Task<Cluster::Tag> Cluster::tag_without_quorum(QualifiedTag tag, std::string known_manifest, NodeRequest::Kind kind) {
-  NodeRequest question{.target = tag_path(tag), .headers = tag_headers(registry::kTagsWithoutQuorum, std::move(known_manifest)), .kind = kind, .takes_stale_404 = true};
+net::Task<Cluster::Tag> Cluster::tag_without_quorum(QualifiedTag tag, std::string known_manifest,
+                                                    NodeRequest::Kind kind) {
+  NodeRequest question{.target = tag_path(tag),
+                       .headers = tag_headers(registry::kTagsWithoutQuorum, std::move(known_manifest)),
+                       .kind = kind,
+                       .takes_stale_404 = true};
   co_return co_await ask_tag(std::move(tag), std::move(question));
 }
 
@@ -240,14 +273,17 @@ Result<registry::Page> page_of(const http::Headers& headers, std::string_view bo
       if (name.is_string()) page.names.push_back(name.get<std::string>());
   std::ranges::sort(page.names);
   if (const auto links = reply.find("Links"); links != reply.end() && links->is_object())
-    if (const auto next = links->find("next"); next != links->end() && next->is_string()) page.more = !next->get<std::string>().empty();
+    if (const auto next = links->find("next"); next != links->end() && next->is_string())
+      page.more = !next->get<std::string>().empty();
   return page;
 }
 
 }  // namespace
 
-net::Task<registry::Page> Cluster::tags(Repository repository, std::string after, std::size_t count, bool without_quorum) {
-  std::string target = fmt::format("/repositories/{}/tags?limit={}", http::path_escape(repository.str()), std::max<std::size_t>(count, 1));
+net::Task<registry::Page> Cluster::tags(Repository repository, std::string after, std::size_t count,
+                                        bool without_quorum) {
+  std::string target = fmt::format("/repositories/{}/tags?limit={}", http::path_escape(repository.str()),
+                                   std::max<std::size_t>(count, 1));
   if (!after.empty()) target += "&offset=" + http::query_escape(after);
   NodeRequest question{.target = std::move(target),
                        .headers = tag_headers(without_quorum ? registry::kTagsWithoutQuorum : registry::kTagsStrict),
@@ -262,20 +298,29 @@ net::Task<registry::Page> Cluster::tags(Repository repository, std::string after
     // To a build-index a repository without tags is as one that does not exist; to a registry it is not.
     NodeRequest exists{.target = fmt::format("/v2/{}/tags/list?n=0", repository.str())};
     const auto known = co_await requests_.send(*hosts_.build_indexes, std::move(exists));
-    if (known && known->status == 404 && is_registrys(known->headers)) co_return fail(Code::kNotFound, "repository {} not found", repository.str());
+    if (known && known->status == 404 && is_registrys(known->headers))
+      co_return fail(Code::kNotFound, "repository {} not found", repository.str());
   }
   page.more = count > 0 && (page.more || page.names.size() > count);
   if (page.names.size() > count) page.names.resize(count);
   co_return page;
 }
 
-net::Task<Cluster::Referrers> Cluster::referrers(Repository repository, DigestName subject, std::optional<DigestName> after) {
-  NodeRequest question{.target = fmt::format("/v2/{}/referrers/{}{}", repository.str(), subject.str(), after ? "?last=" + after->str() : ""),
+net::Task<Cluster::Referrers> Cluster::referrers(Repository repository, DigestName subject,
+                                                 std::optional<DigestName> after) {
+  NodeRequest question{.target = fmt::format("/v2/{}/referrers/{}{}", repository.str(), subject.str(),
+                                             after ? "?last=" + after->str() : ""),
                        .bytes_max = 8u << 20};
   KR_CO_TRY(auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
-  if (answer.status == 404) co_return fail(Code::kUnsupported, "the cluster does not support the referrers API yet; use the referrers tag schema");
-  if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, fmt::format("referrers of {}", subject.str())));
-  co_return Referrers{.json = std::move(answer.body), .more = answer.headers.has("Link"), .stale = registry::stale_headers(answer.headers)};
+  if (answer.status == 404)
+    co_return fail(Code::kUnsupported,
+                   "the cluster does not support the referrers API yet; use the referrers tag schema");
+  if (answer.status != 200)
+    co_return std::unexpected(
+        http::error_from(answer.status, answer.body, fmt::format("referrers of {}", subject.str())));
+  co_return Referrers{.json = std::move(answer.body),
+                      .more = answer.headers.has("Link"),
+                      .stale = registry::stale_headers(answer.headers)};
 }
 
 net::Task<Digest> Cluster::content_of(DigestName name) {
@@ -287,22 +332,29 @@ net::Task<Digest> Cluster::content_of(DigestName name) {
 }
 
 net::Task<std::optional<Repository>> Cluster::mirror_of(std::string host, Repository repository) {
-  NodeRequest question{.target = fmt::format("/mirrors/{}?ns={}", repository.str(), http::query_escape(host)), .bytes_max = 4096};
+  NodeRequest question{.target = fmt::format("/mirrors/{}?ns={}", repository.str(), http::query_escape(host)),
+                       .bytes_max = 4096};
   KR_CO_TRY(const auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
   if (answer.status == 204 || !is_registrys(answer.headers)) co_return std::nullopt;
-  if (answer.status == 404) co_return fail(Code::kNotFound, "repository {} is not mirrored for this `ns`", repository.str());
+  if (answer.status == 404)
+    co_return fail(Code::kNotFound, "repository {} is not mirrored for this `ns`", repository.str());
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, repository.str()));
   co_return Repository::parse(answer.body);
 }
 
 net::Task<hub::Import> Cluster::poll(hub::ImportRequest request) {
-  NodeRequest question{.target = hub::poll_target(request), .key = std::hash<std::string>{}(request.name.str()), .kind = NodeRequest::Kind::kHeld};
+  NodeRequest question{.target = hub::poll_target(request),
+                       .key = std::hash<std::string>{}(request.name.str()),
+                       .kind = NodeRequest::Kind::kHeld};
   KR_CO_TRY(const auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
   co_return hub::parse_poll(answer.status, answer.body);
 }
 
 net::Task<std::string> Cluster::hub_description(QualifiedTag name) {
-  NodeRequest question{.target = hub::description_target(name), .key = std::hash<std::string>{}(name.str()), .kind = NodeRequest::Kind::kHeld, .is_optional = true};
+  NodeRequest question{.target = hub::description_target(name),
+                       .key = std::hash<std::string>{}(name.str()),
+                       .kind = NodeRequest::Kind::kHeld,
+                       .is_optional = true};
   KR_CO_TRY(auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, name.str()));
   co_return std::move(answer.body);
@@ -310,7 +362,9 @@ net::Task<std::string> Cluster::hub_description(QualifiedTag name) {
 
 net::Task<hub::Excerpt> Cluster::excerpt(content::Permit permit, Digest digest, http::Range range) {
   KR_CO_TRY(const Repository repository, permit.repository());
-  NodeRequest question{.target = hub::excerpt_target(repository, digest, range), .key = std::hash<std::string>{}(digest.hex()), .kind = NodeRequest::Kind::kHeld};
+  NodeRequest question{.target = hub::excerpt_target(repository, digest, range),
+                       .key = std::hash<std::string>{}(digest.hex()),
+                       .kind = NodeRequest::Kind::kHeld};
   question.bytes_max += range.length;
   KR_CO_TRY(auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
   co_return hub::parse_excerpt(answer.status, std::move(answer.body), range);
@@ -319,14 +373,18 @@ net::Task<hub::Excerpt> Cluster::excerpt(content::Permit permit, Digest digest, 
 net::Task<std::string> Cluster::registries() {
   NodeRequest question{.target = "/registries"};
   KR_CO_TRY(auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
-  if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, "the list of registries"));
+  if (answer.status != 200)
+    co_return std::unexpected(http::error_from(answer.status, answer.body, "the list of registries"));
   co_return std::move(answer.body);
 }
 
 net::Task<registry::Page> Cluster::catalog(std::string after, std::size_t count) {
-  NodeRequest question{.target = fmt::format("/v2/_catalog?n={}&last={}", count, http::query_escape(after)), .kind = NodeRequest::Kind::kHeld};
+  NodeRequest question{.target = fmt::format("/v2/_catalog?n={}&last={}", count, http::query_escape(after)),
+                       .kind = NodeRequest::Kind::kHeld};
   KR_CO_TRY(const auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
-  if (answer.status == 404 && !is_registrys(answer.headers)) co_return fail(Code::kUnsupported, "the nodes run a release that does not serve the catalog to agents; request it from a node");
+  if (answer.status == 404 && !is_registrys(answer.headers))
+    co_return fail(Code::kUnsupported,
+                   "the nodes run a release that does not serve the catalog to agents; request it from a node");
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, "catalog"));
   KR_CO_TRY(auto page, page_of(answer.headers, answer.body, "repositories"));
   page.more = answer.headers.has("Link");
@@ -334,12 +392,16 @@ net::Task<registry::Page> Cluster::catalog(std::string after, std::size_t count)
 }
 
 net::Task<std::string> Cluster::manifest_type(Repository repository, Digest digest) {
-  NodeRequest question{.method = http::Method::kHead, .target = fmt::format("/v2/{}/manifests/{}", repository.str(), digest.str())};
+  NodeRequest question{.method = http::Method::kHead,
+                       .target = fmt::format("/v2/{}/manifests/{}", repository.str(), digest.str())};
   question.headers.set(std::string(kPullHeader), "1");
   KR_CO_TRY(const auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
-  if (answer.status == 404 && is_registrys(answer.headers)) co_return fail(Code::kNotFound, "{} has no manifest {}", repository.str(), digest.str());
+  if (answer.status == 404 && is_registrys(answer.headers))
+    co_return fail(Code::kNotFound, "{} has no manifest {}", repository.str(), digest.str());
   const std::string type(answer.headers.first("Content-Type"));
-  if (answer.status != 200 || !Manifest::known(type)) co_return fail(Code::kUnsupported, "the node runs an older release that does not report the media type of {}", digest.str());
+  if (answer.status != 200 || !Manifest::known(type))
+    co_return fail(Code::kUnsupported, "the node runs an older release that does not report the media type of {}",
+                   digest.str());
   co_return type;
 }
 
@@ -352,7 +414,8 @@ net::Task<bool> Cluster::is_down() {
 
 namespace {
 
-/// A digest's bytes never change, and a cache gives a deleted blob too: so the node need not ask its leader whether it is still there.
+/// A digest's bytes never change, and a cache gives a deleted blob too: so the node need not ask its leader whether it
+/// is still there.
 std::string held_blob_path(const std::string& ns, const Digest& digest) {
   return fmt::format("/namespace/{}/blobs/{}?stale=true", http::path_escape(ns), digest.str());
 }
@@ -361,17 +424,18 @@ std::string held_blob_path(const std::string& ns, const Digest& digest) {
 
 net::Task<std::string> Cluster::blob(std::string ns, Digest digest, std::uint64_t bytes_max) {
   if (hosts_.origins->empty()) co_return fail(Code::kUnavailable, "no origin is configured; set cluster.hosts");
-  NodeRequest question{.target = held_blob_path(ns, digest),
-                       .key = requests_.home,
-                       .bytes_max = static_cast<std::size_t>(bytes_max)};
+  NodeRequest question{
+      .target = held_blob_path(ns, digest), .key = requests_.home, .bytes_max = static_cast<std::size_t>(bytes_max)};
   KR_CO_TRY(auto answer, co_await requests_.send(*hosts_.origins, std::move(question)));
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, digest.str()));
   if (Digest::of(answer.body) != digest)
     co_return fail(Code::kDigestMismatch, "digest mismatch in blob {} received from a node", digest.str());
+  requests_.count_content(answer.body.size());
   co_return std::move(answer.body);
 }
 
-net::Task<std::string> Cluster::part(std::string ns, Digest digest, std::uint64_t offset, std::uint64_t bytes, std::size_t attempt) {
+net::Task<std::string> Cluster::part(std::string ns, Digest digest, std::uint64_t offset, std::uint64_t bytes,
+                                     std::size_t attempt) {
   if (hosts_.origins->empty()) co_return fail(Code::kUnavailable, "no origin is configured; set cluster.hosts");
   NodeRequest question{.target = held_blob_path(ns, digest),
                        .headers = {{"Range", fmt::format("bytes={}-{}", offset, offset + bytes - 1)}},
@@ -380,7 +444,9 @@ net::Task<std::string> Cluster::part(std::string ns, Digest digest, std::uint64_
                        .kind = NodeRequest::Kind::kHeld};
   KR_CO_TRY(auto answer, co_await requests_.send(*hosts_.origins, std::move(question)));
   if (answer.status != 206) co_return std::unexpected(http::error_from(answer.status, answer.body, digest.str()));
-  if (answer.body.size() != bytes) co_return fail(Code::kProtocol, "a node returned {} of {} bytes of {}", answer.body.size(), bytes, digest.str());
+  if (answer.body.size() != bytes)
+    co_return fail(Code::kProtocol, "a node returned {} of {} bytes of {}", answer.body.size(), bytes, digest.str());
+  requests_.count_content(answer.body.size());
   co_return std::move(answer.body);
 }
 

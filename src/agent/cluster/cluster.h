@@ -1,5 +1,6 @@
 #pragma once
-// The nodes' API, as an agent uses it. Any node answers anything; node_requests.h chooses among them. Threads: any loop.
+// The nodes' API, as an agent uses it. Any node answers anything; node_requests.h chooses among them. Threads: any
+// loop.
 
 #include <atomic>
 #include <map>
@@ -29,7 +30,8 @@ struct ClusterHosts {
 class Cluster final : public p2p::Announcer, public hub::Imports {
  public:
   Cluster(http::Client& client, ClusterHosts hosts, net::Executor loop)
-      : hosts_(std::move(hosts)), requests_(client, {hosts_.trackers.get(), hosts_.build_indexes.get()}, std::move(loop)) {
+      : hosts_(std::move(hosts)),
+        requests_(client, {hosts_.trackers.get(), hosts_.build_indexes.get()}, std::move(loop)) {
     requests_.known = hosts_.known;
   }
   void stop() { requests_.stop(); }
@@ -65,24 +67,27 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
     std::map<Digest, p2p::AnnounceReply> blobs;
   };
   /// Fails with trackers of earlier releases.
-  net::Task<ImageReply> announce_image(std::string ns, Digest image, std::vector<Digest> digests, PeerInfo self, bool wants_capability);
+  net::Task<ImageReply> announce_image(std::string ns, Digest image, std::vector<Digest> digests, PeerInfo self,
+                                       bool wants_capability);
   struct Seed {
     Digest digest;
     InfoHash infohash;
     std::string repository = {};  // "": not known
   };
-  /// Announces complete blobs, in one request per tracker if it supports that. `is_refresh`: it need not store them durably.
+  /// Announces complete blobs, in one request per tracker if it supports that. `is_refresh`: it need not store them
+  /// durably.
   net::Task<void> announce_seeds(PeerInfo self, std::vector<Seed> seeds, bool is_refresh);
 
   struct Tag {
-    std::optional<Digest> digest;              // none: no such tag
-    std::optional<registry::Staleness> stale;  // none: linearizable
+    std::optional<Digest> digest;                        // none: no such tag
+    std::optional<registry::Staleness> stale;            // none: linearizable
     std::optional<DigestName> pushed_as = std::nullopt;  // as registry::TagValue has it
     std::string manifest = {};                           // checked against `digest`; empty: none was enclosed
   };
   /// Linearizable. `known_manifest` is for registry::kKnownManifestHeader; empty: none is wanted.
   net::Task<Tag> tag(QualifiedTag tag, std::string known_manifest = {});
-  /// Linearizable, or, where a node finds no quorum, what its replica has; that it has none only where no other node knows better.
+  /// Linearizable, or, where a node finds no quorum, what its replica has; that it has none only where no other node
+  /// knows better.
   net::Task<Tag> tag_without_quorum(QualifiedTag tag, std::string known_manifest = {}, NodeRequest::Kind kind = {});
   /// What a replica has. kUnavailable also where those that were asked have none.
   net::Task<Tag> stale_tag(QualifiedTag tag);
@@ -102,11 +107,13 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
   net::Task<hub::Import> poll(hub::ImportRequest request) override;
   net::Task<std::string> hub_description(QualifiedTag name) override;
   net::Task<hub::Excerpt> excerpt(content::Permit permit, Digest digest, http::Range range) override;
-  /// As registry::Tags::list; `without_quorum` as above. To a node of an older release an unknown repository is one without tags.
+  /// As registry::Tags::list; `without_quorum` as above. To a node of an older release an unknown repository is one
+  /// without tags.
   net::Task<registry::Page> tags(Repository repository, std::string after, std::size_t count, bool without_quorum);
   /// kUnsupported: from a node of an older release.
   net::Task<registry::Page> catalog(std::string after, std::size_t count);
-  /// What type the manifest was pushed as. kNotFound: not to this repository. kUnsupported: from a node of an older release.
+  /// What type the manifest was pushed as. kNotFound: not to this repository. kUnsupported: from a node of an older
+  /// release.
   net::Task<std::string> manifest_type(Repository repository, Digest digest);
   /// As in NodeHealth.
   MonotonicTime heard() const { return requests_.health().heard(); }
@@ -114,19 +121,22 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
   /// Whether not even a probe gets a response.
   net::Task<bool> is_down();
   net::Task<std::string> blob(std::string ns, Digest digest, std::uint64_t bytes_max) override;
-  net::Task<std::string> part(std::string ns, Digest digest, std::uint64_t offset, std::uint64_t bytes, std::size_t attempt) override;
+  net::Task<std::string> part(std::string ns, Digest digest, std::uint64_t offset, std::uint64_t bytes,
+                              std::size_t attempt) override;
   bool knows_origins() const { return !hosts_.origins->empty(); }
   /// GET /readiness of a build-index and of a tracker; the error says which is not.
   net::Task<void> build_index_ready();
   net::Task<void> tracker_ready();
-  /// Says to one node, the same one while it answers, that this agent runs, and gives its answer (src/tracker/agents.h). kNotFound: one of an
-  /// earlier release does not listen.
+  /// Says to one node, the same one while it answers, that this agent runs, and gives its answer
+  /// (src/tracker/agents.h). kNotFound: one of an earlier release does not listen.
   net::Task<std::string> tell(std::string presence, std::size_t key);
   /// A request of src/access/review.h or src/preheat/protocol.h. kNotFound: the node does not serve that path.
   /// Without a key it goes to the node of `tell`.
-  net::Task<std::string> post_tracker(std::string path, std::string body, std::optional<std::size_t> key = {}, NodeRequest::Kind kind = {});
-  /// To all of them, within a second: it may have been another one before.
-  net::Task<void> tell_all(std::string presence);
+  net::Task<std::string> post_tracker(std::string path, std::string body, std::optional<std::size_t> key = {},
+                                      NodeRequest::Kind kind = {});
+  /// To these nodes or else to all, within a second: it may have been another one before. Returns those that did not
+  /// hear it.
+  net::Task<std::vector<net::HostPort>> tell_all(std::string presence, std::vector<net::HostPort> nodes = {});
   bool checks_pull_secrets() const { return requests_.checks_pull_secrets; }
   void set_checks_pull_secrets(bool checks) { requests_.checks_pull_secrets = checks; }
 

@@ -47,6 +47,7 @@ class NodeRequests {
       : client_(client), probed_(std::move(probed)), scope_(std::move(loop)) {}
   /// Not on a loop. REQUIRES: no request runs.
   void stop() { scope_.stop_and_wait(); }
+  void count_content(std::size_t bytes) { bytes_.add(static_cast<double>(bytes)); }
 
   /// The first response that no other node could improve on. kUnavailable. kDenied, with Refused::kLogin: the nodes do
   /// not accept this agent's certificate.
@@ -81,6 +82,8 @@ class NodeRequests {
   bool was_unreachable_ = false;                                                   // at the last probe
   metrics::Counter& attempts_ = metrics::counter("kraken_agent_node_requests_total",
                                                  "Requests that the agent sent to nodes, including retries and hedges");
+  metrics::Counter& bytes_ = metrics::counter(
+      "kraken_agent_node_bytes_total", "Bytes of blobs and manifests that the agent fetched from nodes over HTTP");
   metrics::Counter& hedges_ = metrics::counter("kraken_agent_hedged_requests_total",
                                                "Slow requests to a node that the agent sent a second time");
   net::Scope scope_;

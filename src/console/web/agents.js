@@ -9,6 +9,10 @@ const COLUMNS = {
   Agent: agent => strong(agent.name),
   Address: agent => agent.address,
   State: agent => (agent.problem ? [badge("Problem", "warn"), prose(agent.problem)] : badge("Ready", "good")),
+  Version: agent => agent.version,
+  Zone: agent => agent.zone || null,
+  Cache: agent => bytes(agent.cache_bytes),
+  "Last pull": agent => (agent.last_pull_seconds === undefined ? null : `${duration(agent.last_pull_seconds)} ago`),
   "Reports to": agent => agent.node,
   "Last report": agent => `${duration(agent.heard_seconds)} ago`,
 };

@@ -1,5 +1,6 @@
 // Navigation. An address is #/PAGE?QUERY, and a page is an async function of {root, query, session, signal}.
 
+import {showAccess} from "./access.js";
 import {showAgents} from "./agents.js";
 import {get, latestOnly, showError, sleep} from "./api.js";
 import {html, render} from "./dom.js";
@@ -20,6 +21,7 @@ const PAGES = [
   {name: "tags", show: showTags, parent: "repositories"},
   {name: "image", show: showImage, parent: "repositories"},
   {name: "usage", show: showUsage},
+  {name: "access", show: showAccess, admin: true, teams: true},
   {name: "agents", show: showAgents, admin: true},
   {name: "swarms", show: showSwarms, admin: true},
   {name: "storage", show: showStorage, admin: true},
@@ -34,7 +36,7 @@ async function navigate(signal) {
   render(document.getElementById("session"),
     strong(session.subject?.replace(/^user:/, "") ?? "Authentication is off"), `${session.node} · ${session.version}`);
 
-  const allowed = PAGES.filter(page => session.admin || !page.admin);
+  const allowed = PAGES.filter(page => session.admin || !page.admin || (page.teams && session.team_admin));
   const [name, query] = location.hash.slice(2).split("?");
   const page = name ? PAGES.find(other => other.name === name) : allowed[0];
   render(document.getElementById("menu"), allowed.filter(entry => !entry.parent).map(entry =>

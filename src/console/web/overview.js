@@ -44,6 +44,14 @@ function tiles({nodes, summary, backup}) {
       backup?.next_at ? ["next ", time(backup.next_at)] : "not scheduled"));
 }
 
+function lastHour({last_hour: hour}) {
+  return hour && html("div", {class: "tiles"},
+    tile("Served in the last hour", count(hour.served), `requests; ${count(hour.failed)} failed, ${count(hour.passed_on)} passed on`),
+    tile("From peers", bytes(hour.peer_bytes), "to agents"),
+    tile("From nodes", bytes(hour.node_bytes), "to agents"),
+    tile("From upstreams", bytes(hour.upstream_bytes), "and other backends, to nodes"));
+}
+
 function charts({interval_seconds: interval, series, errors}) {
   return [
     html("div", {class: "tiles"}, CHARTS.map(([title, name, format]) =>
@@ -87,7 +95,7 @@ export async function showOverview({root, signal}) {
   await poll(signal, 5, async () => {
     const [status, rates, {events}] = await Promise.all([
       get("/status", {brief: true}, signal), get("/console/rates", {}, signal), get("/events", {limit: 8}, signal)]);
-    render(view, healthCard(status), tiles(status), charts(rates),
+    render(view, healthCard(status), tiles(status), lastHour(status), charts(rates),
       card("Nodes", table(status.nodes, NODE_COLUMNS)),
       card("Recent events", table(events.reverse(), EVENT_COLUMNS, "No events since the nodes started.")));
   });

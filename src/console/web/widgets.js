@@ -11,6 +11,7 @@ const ICONS = {
   swarms: "M8 2h4v4H8zM2 13h4v4H2zM14 13h4v4h-4zM9 6l-4 7M11 6l4 7M6 15h8",
   storage: "M3 5c0-4 14-4 14 0S3 9 3 5v10c0 4 14 4 14 0V5M3 10c0 4 14 4 14 0",
   usage: "M3 3v14h14M7 14v-3M11 14V5M15 14V8",
+  access: "M4 9h12v8H4zM7 9V6a3 3 0 0 1 6 0v3M10 12v2",
   jobs: "M10 2a8 8 0 1 0 0 16 8 8 0 0 0 0-16M10 6v4l3 2",
   copy: "M7 7h10v10H7zM13 4V3H3v10h1",
   search: "M13 13A5.6 5.6 0 1 0 5 5a5.6 5.6 0 0 0 8 8l4 4",

@@ -99,7 +99,11 @@ net::Task<void> Registry::ping(std::string) {
 }
 
 net::Task<void> Registry::check_login() {
-  if (client_.options().credentials.empty()) co_return co_await ping("");
+  if (client_.options().credentials.empty()) {
+    KR_CO_TRY(const auto greeting, co_await client_.greet());
+    if (greeting.status < 500) co_return Result<>();
+    co_return fail(Code::kUnavailable, "{} returned HTTP {}", client_.options().address.host, greeting.status);
+  }
   const auto response = co_await get(http::Method::kGet, "", {});
   if (!response && response.error().code != Code::kNotFound)
     co_return std::unexpected(response.error().within("login"));

@@ -69,6 +69,23 @@ TEST(Values, ADiskAmountIsASizeOrAPercentage) {
   for (const char* text : {"%", "100%", "-1%", "nan%", "12,5%", "1GB%", "20%%", "much"}) EXPECT_FALSE(parse_disk_amount(text)) << text;
 }
 
+TEST(Values, APeriodNeedsAnUnambiguousUnit) {
+  EXPECT_EQ(parse_period("90d").value(), std::chrono::days(90));
+  EXPECT_EQ(parse_period("6m").value(), std::chrono::minutes(6));
+  EXPECT_EQ(parse_period("0").value(), Duration::zero());
+  EXPECT_EQ(parse_period("3600").error().detail, "the period 3600 needs a unit, as in 3600s or 3600d");
+  EXPECT_EQ(parse_period("6M").error().detail, "6M is 6 minutes; write 180d for 6 months, or 6m for minutes");
+}
+
+TEST(Values, DoubtsFollowFromTheType) {
+  EXPECT_EQ(doubt_of_duration("2592000"), "is 2592000 nanoseconds because it has no unit; did you mean 2592000s?");
+  for (const char* text : {"0", "30d", "5000000000"}) EXPECT_EQ(doubt_of_duration(text), "") << text;
+  EXPECT_TRUE(doubt_of_size("0.2").starts_with("is 0.2 bytes"));
+  for (const char* text : {"0.2GB", "1024", "20%"}) EXPECT_EQ(doubt_of_size(text), "") << text;
+  EXPECT_TRUE(doubt_of_expression("team-a/*").ends_with(R"(did you mean "^team-a/.*"?)"));
+  for (const char* text : {".*", "^team-a/.*", "v[0-9]*", R"(\d*)"}) EXPECT_EQ(doubt_of_expression(text), "") << text;
+}
+
 TEST(Values, EditDistanceCountsChanges) {
   EXPECT_EQ(edit_distance("hashring", "hashring"), 0u);
   EXPECT_EQ(edit_distance("hashrng", "hashring"), 1u);

@@ -14,14 +14,12 @@ using namespace std::chrono_literals;
 
 class PullSecretsTest : public ::testing::Test {
  protected:
-  PullSecretsTest() {
+  backend::Backends listen() {
     EXPECT_TRUE(server_.listen("127.0.0.1", 0));
-    const std::string host = fmt::format("127.0.0.1:{}", server_.port());
     config::NodeConfig config;
-    config.registry.mirrors = {"http://" + host};
+    config.registry.mirrors = {"http://" + host()};
     config.registry.passthrough = true;
-    backends_ = backend::Backends::make(config, client_, pool_);
-    repository_ = *backends_.mirror_of(host, Repository::parse("red/app").value()).value();
+    return backend::Backends::make(config, client_, pool_);
   }
   ~PullSecretsTest() override {
     server_.stop(10ms);
@@ -40,7 +38,8 @@ class PullSecretsTest : public ::testing::Test {
     });
     return router;
   }
-  std::string upstream() const { return fmt::format("127.0.0.1:{}/red/app", server_.port()); }
+  std::string host() const { return fmt::format("127.0.0.1:{}", server_.port()); }
+  std::string upstream() const { return host() + "/red/app"; }
 
   int review(const std::string& secret, const std::string& object = "manifests/v1") {
     return net::block_on(loops_.at(0).executor(), secrets_.review({repository_, object, secret, true})).value().status;
@@ -52,8 +51,8 @@ class PullSecretsTest : public ::testing::Test {
   net::FilePool pool_{1, 64};
   http::Client client_{pool_};
   http::Server server_{loops_, pool_, routes(), {}, nullptr, "upstream"};
-  backend::Backends backends_;
-  Repository repository_;
+  backend::Backends backends_ = listen();
+  Repository repository_ = *backends_.mirror_of(host(), Repository::parse("red/app").value()).value();
   metadata::test::FakePort port_{metadata::Shards::make(2).value()};
   metadata::Client metadata_{port_, port_.shards(), port_.blocks};
   CachedRepositories cached_{metadata_};
@@ -83,7 +82,6 @@ TEST_F(PullSecretsTest, AnOutageExtendsApprovalsToTwelveHours) {
 }
 
 TEST_F(PullSecretsTest, RefusalsAreNotRemembered) {
-  EXPECT_EQ(review("Basic a", "manifests/v1?/../../other"), 404);
   for (const int status : {429, 401, 403, 200}) {
     status_ = status;
     EXPECT_EQ(review("Basic a"), status);
@@ -93,6 +91,7 @@ TEST_F(PullSecretsTest, RefusalsAreNotRemembered) {
 TEST_F(PullSecretsTest, AListApprovesNothingElse) {
   status_ = 403;
   EXPECT_EQ(review("Basic a", ""), 200);
+  EXPECT_EQ(review("Basic a", "manifests/v1?/../../other"), 200) << "what is no manifest's name is checked as a list";
   EXPECT_EQ(review("Basic a"), 403);
 }
 

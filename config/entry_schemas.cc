@@ -1,0 +1,90 @@
+#include "config/entry_schemas.h"
+
+#include <sstream>
+
+namespace kraken::config {
+namespace {
+
+using json = nlohmann::ordered_json;
+
+json typed(json type) { return {{"type", std::move(type)}}; }
+json text() { return typed("string"); }
+json amount() { return typed(json::array({"string", "integer"})); }  // a duration, size or rate
+json list_of(json item) { return {{"type", "array"}, {"items", std::move(item)}}; }
+json texts() { return {{"type", json::array({"array", "string"})}, {"items", text()}}; }
+json map_of(json value) { return {{"type", "object"}, {"additionalProperties", std::move(value)}}; }
+
+/// `text_keys`: separated by spaces.
+json object(const std::string& text_keys, json others = json::object()) {
+  std::istringstream keys(text_keys);
+  for (std::string key; keys >> key;) others[key] = text();
+  return {{"type", "object"}, {"properties", std::move(others)}, {"additionalProperties", false}};
+}
+
+json keep() { return object("", {{"newest", typed("integer")}, {"pushed_within", text()}, {"pulled_within", text()}}); }
+
+json remote() {
+  const json file = object("path");
+  const json client = object("", {{"disabled", typed("boolean")}, {"cert", file}, {"key", file}, {"passphrase", file}});
+  const json security = object("credsStore", {{"basic", object("username password password_file identitytoken")},
+                                              {"realms", texts()},
+                                              {"tls", object("ca name", {{"client", client}})}});
+  return object("address", {{"type", {{"enum", {"kraken", "registry", "stock"}}}},
+                            {"match", texts()},
+                            {"deletes", typed("boolean")},
+                            {"allow_redirect", texts()},
+                            {"security", security}});
+}
+
+json backend() {
+  const json flag = typed("boolean");
+  const json bandwidth = object("", {{"enable", flag},
+                                     {"enabled", flag},
+                                     {"egress_bits_per_sec", amount()},
+                                     {"ingress_bits_per_sec", amount()},
+                                     {"token_size", amount()}});
+  json by_type = map_of(typed(json::array({"object", "null"})));
+  by_type["properties"]["name_path"] = text();
+  json entry = object("namespace name", {{"backend", by_type},
+                                         {"durable", flag},
+                                         {"must_ready", flag},
+                                         {"delete", {{"enum", {"tags", "all", "never"}}}},
+                                         {"tls", object("ca cert key")},
+                                         {"concurrency", typed("integer")},
+                                         {"download_concurrency", typed("integer")},
+                                         {"allow_redirect", texts()},
+                                         {"bandwidth", bandwidth}});
+  entry["required"] = {"namespace", "backend"};
+  return entry;
+}
+
+}  // namespace
+
+std::optional<json> entry_schema(std::string_view path, Kind kind) {
+  if (kind == Kind::kBackends) return list_of(backend());
+  if (kind == Kind::kRemotes) return map_of({{"anyOf", json::array({remote(), list_of(text())})}});
+  if (kind == Kind::kAccessRules)
+    return list_of(object("", {{"repositories", texts()}, {"to", texts()}, {"may", texts()}}));
+  if (kind == Kind::kIssuers)
+    return list_of(
+        object("issuer audience jwks certificates user groups realm discovery ca token_file client_id client_secret "
+               "scopes login_lifetime",
+               {{"algorithms", list_of(text())}, {"claims", map_of(texts())}, {"group_map", map_of(texts())}}));
+  if (path == "retention")
+    return list_of(object("", {{"repositories", texts()},
+                               {"tags", list_of(object("match", {{"keep", keep()}}))},
+                               {"untagged", object("", {{"keep", keep()}})}}));
+  if (path == "protect") return list_of(object("tags", {{"repositories", texts()}, {"from", texts()}}));
+  if (path == "notifications.endpoints")
+    return list_of(object("name url", {{"headers", map_of(texts())},
+                                       {"timeout", amount()},
+                                       {"threshold", typed("integer")},
+                                       {"backoff", amount()},
+                                       {"pulls", typed("boolean")},
+                                       {"tls", object("ca cert key")},
+                                       {"repositories", texts()},
+                                       {"ignore", object("", {{"mediatypes", texts()}, {"actions", texts()}})}}));
+  return std::nullopt;
+}
+
+}  // namespace kraken::config

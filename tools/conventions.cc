@@ -1,0 +1,69 @@
+#include "tools/conventions.h"
+
+#include <fmt/format.h>
+
+#include <CLI/CLI.hpp>
+#include <cmath>
+#include <cstdlib>
+
+#include "config/values.h"
+#include "src/base/human.h"
+
+namespace kraken::tools {
+namespace {
+
+bool has_option(const CLI::App& command, const std::string& name) {
+  return command.get_option_no_throw(name) != nullptr;
+}
+
+void add_spellings(CLI::App& command) {
+  for (const auto& [one, other] : {std::pair("ls", "list"), {"list", "ls"}, {"rm", "remove"}, {"remove", "rm"}})
+    if (command.get_name() == one && !command.check_name(other)) command.alias(other);
+}
+
+/// A bare number stays seconds.
+void accept_units(CLI::Option& option) {
+  const bool is_whole = !option.get_type_name().starts_with("FLOAT");
+  const auto to_seconds = [is_whole](std::string& text) -> std::string {
+    if (text.find_first_not_of("0123456789.-") == std::string::npos) return {};
+    const auto period = config::parse_period(text);
+    if (!period) return period.error().detail;
+    text = is_whole ? fmt::format("{:.0f}", std::ceil(in_seconds(*period))) : fmt::format("{}", in_seconds(*period));
+    return {};
+  };
+  option.transform(CLI::Validator(to_seconds, ""));
+  option.description(option.get_description() + "; a unit may follow, as in 10m");
+}
+
+bool counts_seconds(const CLI::Option& option) {
+  const std::string type = option.get_type_name();
+  return option.get_description().contains("seconds") &&
+         (type.starts_with("INT") || type.starts_with("UINT") || type.starts_with("FLOAT"));
+}
+
+}  // namespace
+
+void apply_conventions(CLI::App& app, Invocation& invocation) {
+  add_spellings(app);
+  for (CLI::Option* option : app.get_options())
+    if (counts_seconds(*option)) accept_units(*option);
+  if (has_option(app, "--output") && !has_option(app, "--json"))
+    app.add_flag_callback("--json", [&invocation] { invocation.output = Output::kJson; }, "Print JSON, like -o json");
+  const CLI::Option* const host = app.get_option_no_throw("--host");
+  const bool is_client = host != nullptr && host->get_description().contains("KRAKEN_HOST");
+  if (is_client && !has_option(app, "--ca"))
+    app.add_option_function<std::string>(
+           "--ca", [](const std::string& file) { ::setenv("KRAKEN_CA", file.c_str(), 1); },
+           "Trust this CA file, like KRAKEN_CA")
+        ->check(CLI::ExistingFile.description(""));
+  if (is_client && app.check_name("rm"))
+    app.add_flag("--if-exists", invocation.if_exists, "Exit with 0 instead of 5 if there is nothing to remove");
+  for (CLI::App* command : app.get_subcommands([](CLI::App*) { return true; })) apply_conventions(*command, invocation);
+}
+
+CLI::App& chosen_command(CLI::App& app) {
+  const auto chosen = app.get_subcommands();
+  return chosen.empty() ? app : chosen_command(*chosen.back());
+}
+
+}  // namespace kraken::tools

@@ -1,0 +1,15 @@
+#pragma once
+// What all commands have in common. It is added to the finished tree, so that no command can lack it. Threads: main.
+
+#include "tools/command.h"
+
+namespace kraken::tools {
+
+/// Both spellings of `ls` and `rm`; --if-exists for removing; --json beside --output; --ca beside --host; and units
+/// for options that count seconds.
+void apply_conventions(CLI::App& app, Invocation& invocation);
+
+/// The innermost command that the parsed words name.
+CLI::App& chosen_command(CLI::App& app);
+
+}  // namespace kraken::tools

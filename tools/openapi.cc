@@ -1,0 +1,138 @@
+#include "tools/openapi.h"
+
+#include <fmt/format.h>
+
+#include "src/api/messages.h"
+#include "src/api/teams.h"
+#include "src/base/build_info.h"
+#include "src/base/json_fields.h"
+#include "src/tasks/stored_retention.h"
+#include "src/teams/messages.h"
+
+namespace kraken::tools {
+namespace {
+
+using json_fields::Json;
+
+/// Follows json_fields::encode.
+template <class T>
+Json schema_of() {
+  if constexpr (std::is_same_v<T, bool>) {
+    return {{"type", "boolean"}};
+  } else if constexpr (std::is_arithmetic_v<T>) {
+    return {{"type", std::is_integral_v<T> ? "integer" : "number"}};
+  } else if constexpr (std::is_same_v<T, WallTime>) {
+    return {{"type", "string"}, {"format", "date-time"}};
+  } else if constexpr (std::is_same_v<T, std::string> || requires(T value) { value.str(); }) {
+    return {{"type", "string"}};
+  } else if constexpr (requires(T value) { value.has_value(); }) {
+    Json schema = schema_of<typename T::value_type>();
+    schema["type"] = Json::array({schema["type"], "null"});
+    return schema;
+  } else if constexpr (json_fields::Keyed<T>) {
+    return {{"type", "object"}, {"additionalProperties", schema_of<typename T::value_type::second_type>()}};
+  } else if constexpr (requires(T value) { value.begin(); }) {
+    return {{"type", "array"}, {"items", schema_of<typename T::value_type>()}};
+  } else {
+    Json schema{{"type", "object"}, {"properties", Json::object()}, {"required", Json::array()}};
+    const T message{};
+    message.fields([&]<class Member>(const char* key, const Member&, Presence presence = Presence::kSparse) {
+      schema["properties"][key] = schema_of<Member>();
+      if (presence == Presence::kRequired) schema["required"].push_back(key);
+    });
+    return schema;
+  }
+}
+
+Json content_of(const char* type, Json schema) { return {{type, {{"schema", std::move(schema)}}}}; }
+
+class Document {
+ public:
+  /// `used`: the parameters that this operation reads, each followed by a space; empty: all of its message.
+  template <class Parameters, class Response>
+  Json& add(const char* id, const api::Typed<Parameters, Response>& route, const char* summary,
+            std::string_view used = {}) {
+    std::string path(route.path);
+    std::erase(path, '.');
+    std::ranges::replace(path, '<', '{');
+    std::ranges::replace(path, '>', '}');
+    Json operation{{"operationId", id}, {"summary", summary}, {"parameters", Json::array()}};
+    if constexpr (!std::is_void_v<Parameters>) {
+      const Parameters parameters{};
+      parameters.fields([&]<class Member>(const char* name, const Member&, Presence presence = Presence::kSparse) {
+        const bool is_in_path = path.contains(fmt::format("{{{}}}", name));
+        if (!is_in_path && !used.empty() && !fmt::format(" {}", used).contains(fmt::format(" {} ", name))) return;
+        operation["parameters"].push_back({{"name", name},
+                                           {"in", is_in_path ? "path" : "query"},
+                                           {"required", is_in_path || presence == Presence::kRequired},
+                                           {"schema", schema_of<Member>()}});
+      });
+    }
+    operation["responses"] = {
+        {"200", {{"description", "Done"}, {"content", content_of("application/json", schema_of<Response>())}}},
+        {"default",
+         {{"description", "An error, as one sentence"},
+          {"content", content_of("text/plain", schema_of<std::string>())}}}};
+    std::string method(http::name_of(api::Request(route).method));
+    std::ranges::transform(method, method.begin(), [](unsigned char c) { return std::tolower(c); });
+    return paths[path][method] = std::move(operation);
+  }
+
+  Json paths = Json::object();
+};
+
+}  // namespace
+
+std::string openapi_document() {
+  using api::kCatalog, api::kPermissions, api::kPreheat, api::kTeams;
+  Document all;
+  all.add("listRepositories", kCatalog.repositories, "List repositories", "q after limit ");
+  all.add("listTags", kCatalog.tags, "List the tags of a repository");
+  all.add("getRepositorySize", kCatalog.size, "Count what a repository stores");
+  all.add("getStoredName", kCatalog.stored_name, "Translate HOST/NAME into the name that the other operations take");
+  all.add("getTag", kCatalog.tag, "Show a tag, given as REPOSITORY:TAG", " ");
+  all.add("setTag", kCatalog.set_tag, "Point a tag at a digest or another tag, or revert it");
+  all.add("deleteTag", kCatalog.remove_tag, "Delete a tag", "if_revision ");
+  all.add("getTagHistory", kCatalog.history, "List the earlier values of a tag", " ");
+  all.add("listPermissions", kPermissions.list, "List users, groups and permissions");
+  all.add("putUser", kPermissions.put_user, "Create a user, or change the password")["requestBody"] = {
+      {"description", "The bcrypt hash of the password"},
+      {"required", true},
+      {"content", content_of("text/plain", schema_of<std::string>())}};
+  all.add("deleteUser", kPermissions.remove_user, "Delete a user");
+  all.add("addMember", kPermissions.add_member, "Add a subject to a group");
+  all.add("removeMember", kPermissions.remove_member, "Remove a subject from a group");
+  all.add("grant", kPermissions.grant, "Grant comma-separated permissions");
+  all.add("revoke", kPermissions.revoke, "Revoke permissions, or without `may` all");
+  all.add("listTokens", kTeams.tokens, "List robot tokens");
+  all.add("createToken", kTeams.create_token, "Create a robot token", "name may on ttl ");
+  all.add("rotateToken", kTeams.rotate_token, "Give a robot token a new secret", "name ttl overlap ");
+  all.add("deleteToken", kTeams.remove_token, "Delete a robot token", "name ");
+  all.add("getUsage", kTeams.usage, "Show storage, quotas and the last hour's pushes", "repositories ");
+  all.add("setQuota", kTeams.set_quota, "Set a quota, such as 500GB");
+  all.add("deleteQuota", kTeams.remove_quota, "Remove a quota", "repositories ");
+  all.add("listRetentionRules", kTeams.retention_rules, "List the stored retention rules");
+  all.add("setRetentionRule", kTeams.set_retention, "Store a retention rule");
+  all.add("deleteRetentionRule", kTeams.remove_retention, "Remove a stored retention rule", "repositories ");
+  all.add("listPreheats", kPreheat.list, "List recent preheat jobs");
+  all.add("startPreheat", kPreheat.start, "Start a preheat job")["requestBody"] = {
+      {"required", true}, {"content", content_of("application/json", schema_of<api::PreheatRequest>())}};
+  all.add("getPreheat", kPreheat.get, "Show a preheat job");
+  all.add("cancelPreheat", kPreheat.cancel, "Cancel a preheat job");
+  const Json document{
+      {"openapi", "3.1.0"},
+      {"info", {{"title", "Kraken administration"}, {"version", build_version()}}},
+      {"servers",
+       Json::array({{{"url", "https://{node}:14002"}, {"variables", {{"node", {{"default", "localhost"}}}}}}})},
+      {"security",
+       Json::array({{{"password", Json::array()}}, {{"token", Json::array()}}, {{"certificate", Json::array()}}})},
+      {"paths", all.paths},
+      {"components",
+       {{"securitySchemes",
+         {{"password", {{"type", "http"}, {"scheme", "basic"}}},
+          {"token", {{"type", "http"}, {"scheme", "bearer"}}},
+          {"certificate", {{"type", "mutualTLS"}}}}}}}};
+  return document.dump(2) + "\n";
+}
+
+}  // namespace kraken::tools

@@ -1,0 +1,10 @@
+#pragma once
+// An OpenAPI description of the routes that teams automate, made from their declarations (src/api).
+
+#include <string>
+
+namespace kraken::tools {
+
+std::string openapi_document();
+
+}  // namespace kraken::tools
