@@ -80,7 +80,7 @@ Code code_of(int status) {
 Error error_from(int status, std::string_view body, std::string_view what) {
   constexpr std::size_t kShown = 200;
   while (!body.empty() && (body.back() == '\n' || body.back() == '\r')) body.remove_suffix(1);
-  return Error{code_of(status), fmt::format("{}: HTTP {}: {}", what, status, abbreviate(body, kShown))};
+  return Error{code_of(status), fmt::format("{}: HTTP {}: {}", what, status, body.empty() ? std::string(reason_of(status)) : abbreviate(body, kShown))};
 }
 
 std::string_view reason_of(int status) {

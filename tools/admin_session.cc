@@ -5,6 +5,7 @@
 #include <sstream>
 
 #include "src/admin/health/problems.h"
+#include "tools/credentials.h"
 #include "tools/image_names.h"
 
 namespace kraken::tools {
@@ -27,7 +28,12 @@ Result<std::string> AdminSession::text(api::Request call) const {
   request.target = std::move(call.target);
   request.body = std::move(call.body);
   request.timeout = timeout;
-  KR_TRY(const Reply reply, caller().call(std::move(request)));
+  auto sent = caller().call(std::move(request));
+  if (!sent && sent.error().code == Code::kUnavailable && !call.ports.overlaps({api::kRegistryPort, api::kTeamsPort}))
+    if (const auto login = saved_login(node.host, node.port); login && login->port != node.port)
+      sent.error().detail +=
+          fmt::format("; you logged in on port {}, but this command needs a node's admin port", login->port);
+  KR_TRY(const Reply reply, std::move(sent));
   last_status_ = reply.status;
   if (reply.status == 412) return fail(Code::kConflict, "{}", reply.body);
   if (reply.status == 404 && reply.body.starts_with("404 page not found"))

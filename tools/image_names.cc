@@ -9,15 +9,11 @@
 #include "tools/admin_session.h"
 
 namespace kraken::tools {
-namespace {
 
-/// By Docker's rule.
 bool begins_with_host(const std::string& name) {
   const std::size_t slash = name.find('/');
   return slash != std::string::npos && (name.find_first_of(".:") < slash || name.starts_with("localhost/"));
 }
-
-}  // namespace
 
 void translate_image_names(CLI::App& command) {
   const CLI::Option* const host = command.get_option_no_throw("--host");

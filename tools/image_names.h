@@ -13,6 +13,9 @@ namespace kraken::tools {
 /// The type of every option that takes a repository, an image or a pattern of them.
 inline constexpr const char* kImageName = "NAME";
 
+/// By Docker's rule.
+bool begins_with_host(const std::string& name);
+
 /// Gives the parsed command's options of that type the names that the cluster has for them. Blocks, if a name begins
 /// with a host.
 void translate_image_names(CLI::App& command);

@@ -192,7 +192,8 @@ void print_fish(const CLI::App& app, const std::string& path) {
   for (const CLI::Option* option : options_of(app)) {
     if (option->get_lnames().empty()) continue;
     const std::string choices = choices_of(*option, " ");
-    fmt::print("{} -l {}{}\n", start, option->get_lnames().front(),
+    fmt::print("{}{} -l {}{}\n", start, option->get_snames().empty() ? "" : " -s " + option->get_snames().front(),
+               option->get_lnames().front(),
                !choices.empty()       ? fmt::format(" -x -a '{}'", choices)
                : takes_value(*option) ? " -r"
                                       : "");

@@ -46,6 +46,12 @@ Json schema_of() {
 
 Json content_of(const char* type, Json schema) { return {{type, {{"schema", std::move(schema)}}}}; }
 
+constexpr int kRegistry = 5000, kAdmin = 14002;
+
+Json server(int port) {
+  return {{"url", fmt::format("https://{{node}}:{}", port)}, {"variables", {{"node", {{"default", "localhost"}}}}}};
+}
+
 class Document {
  public:
   /// `used`: the parameters that this operation reads, each followed by a space; empty: all of its message.
@@ -73,6 +79,8 @@ class Document {
         {"default",
          {{"description", "An error, as one sentence"},
           {"content", content_of("text/plain", schema_of<std::string>())}}}};
+    if (!route.ports.overlaps({api::kRegistryPort, api::kTeamsPort}))
+      operation["servers"] = Json::array({server(kAdmin)});
     std::string method(http::name_of(api::Request(route).method));
     std::ranges::transform(method, method.begin(), [](unsigned char c) { return std::tolower(c); });
     return paths[path][method] = std::move(operation);
@@ -122,8 +130,7 @@ std::string openapi_document() {
   const Json document{
       {"openapi", "3.1.0"},
       {"info", {{"title", "Kraken administration"}, {"version", build_version()}}},
-      {"servers",
-       Json::array({{{"url", "https://{node}:14002"}, {"variables", {{"node", {{"default", "localhost"}}}}}}})},
+      {"servers", Json::array({server(kRegistry), server(kAdmin)})},
       {"security",
        Json::array({{{"password", Json::array()}}, {{"token", Json::array()}}, {{"certificate", Json::array()}}})},
       {"paths", all.paths},

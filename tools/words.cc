@@ -31,6 +31,8 @@ int report(const Error& error, std::string_view what) {
   std::istringstream lines(what.empty() ? error.detail : fmt::format("{}: {}", what, error.detail));
   log::flush();  // the reason comes last
   for (std::string line; std::getline(lines, line);) fmt::print(stderr, "kraken: {}\n", with_pod_names(printable(line)));
+  if (error.code == Code::kDenied && error.detail.contains("cannot verify the certificate"))
+    fmt::print(stderr, "kraken: if it has a private CA, pass that file with --ca\n");
   return exit_code_of(error);
 }
 

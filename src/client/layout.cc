@@ -160,7 +160,7 @@ Result<std::vector<std::string>> attachments_of(Registry& registry, const Digest
 }
 
 /// Also what is attached to its platforms, and to its attachments.
-Result<> pull_attachments(const Transfer& blobs, const Digest& image, json& entries) {
+Result<> pull_attachments(const Transfer& blobs, const Repository& name, const Digest& image, json& entries) {
   KR_TRY(std::vector<Digest> subjects, manifests_below(blobs.root, image));
   for (std::size_t i = 0; i < subjects.size(); ++i) {
     if (subjects.size() > kAttachmentsMax) return fail(Code::kTooLarge, "it has more than {} of them", kAttachmentsMax);
@@ -171,7 +171,7 @@ Result<> pull_attachments(const Transfer& blobs, const Digest& image, json& entr
       const bool is_new = std::ranges::count(subjects, one.digest) == 0;
       if (is_new) subjects.push_back(one.digest);
       if (is_new || !reference.contains(':'))
-        entries.push_back(entry_for(one, blobs.registry.repository(), reference.contains(':') ? "" : reference));
+        entries.push_back(entry_for(one, name, reference.contains(':') ? "" : reference));
     }
   }
   return {};
@@ -248,26 +248,28 @@ Result<Digest> push_layout(Transfer transfer, const std::string& reference) {
   return chosen.digest;
 }
 
-Result<Digest> pull_layout(Transfer transfer, const std::string& reference, bool with_attachments) {
+Result<Digest> pull_layout(Transfer transfer, const Repository& name, const std::string& reference,
+                           bool with_attachments) {
   const fs::path layout = std::exchange(transfer.root, transfer.root / kBlobDirectory);
   KR_TRY(const Descriptor top, pull_image(transfer, reference, 0));
-  const Repository& repository = transfer.registry.repository();
-  json added = json::array({entry_for(top, repository, reference.contains(':') ? "" : reference)});
-  if (reference.contains(':')) added[0]["annotations"][kNameKey] = repository.str() + "@" + reference;
-  if (const auto pulled = with_attachments ? pull_attachments(transfer, top.digest, added) : Result<>(); !pulled)
+  json added = json::array({entry_for(top, name, reference.contains(':') ? "" : reference)});
+  if (reference.contains(':')) added[0]["annotations"][kNameKey] = name.str() + "@" + reference;
+  if (const auto pulled = with_attachments ? pull_attachments(transfer, name, top.digest, added) : Result<>(); !pulled)
     transfer.observer.note("warning: the layout may lack signatures or other attachments: " + pulled.error().detail);
 
   KR_TRY(const UniqueFd lock, transfer.lock());
   json entries = json::array();
   if (std::error_code absent; fs::exists(layout / "index.json", absent)) {
-    KR_TRY(const json before, entries_of(layout));
-    for (const json& entry : before) {
+    KR_TRY(json before, entries_of(layout));
+    for (json& entry : before) {
       const LayoutImage old = image_of(entry);
       const auto replaces = [&](const json& other) {
         const LayoutImage one = image_of(other);
         return one.tag == old.tag && (old.repository.empty() || one.repository == old.repository) &&
                (!one.tag.empty() || one.digest == old.digest);
       };
+      // Other tools select an image by this annotation alone.
+      if (!old.tag.empty() && old.tag == reference) entry["annotations"][kTagKey] = old.repository + ":" + old.tag;
       if (std::ranges::none_of(added, replaces)) entries.push_back(entry);
     }
   }

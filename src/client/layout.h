@@ -22,6 +22,7 @@ Result<> push_layout_image(Transfer transfer, const Digest& image, const std::st
 /// The only image, or else the one with the destination's name, or else the last.
 Result<Digest> push_layout(Transfer transfer, const std::string& reference);
 /// Adds the image and its attachments, in place of one with the same name.
-Result<Digest> pull_layout(Transfer transfer, const std::string& reference, bool with_attachments = true);
+Result<Digest> pull_layout(Transfer transfer, const Repository& name, const std::string& reference,
+                           bool with_attachments = true);
 
 }  // namespace kraken::client

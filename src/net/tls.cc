@@ -125,7 +125,8 @@ Result<Tls::Step> Tls::step(int result, const char* what) {
     return fail(Code::kDenied, "cannot verify the certificate of {}: {}", host_,
                 X509_verify_cert_error_string(verified));
   }
-  return fail(Code::kProtocol, "{}: {}", what, reason());
+  const bool is_plaintext = !host_.empty() && ERR_GET_REASON(last) == SSL_R_WRONG_VERSION_NUMBER;
+  return fail(Code::kProtocol, "{}: {}{}", what, reason(), is_plaintext ? " (the server seems to use http://)" : "");
 }
 
 Result<Tls::Step> Tls::handshake() {

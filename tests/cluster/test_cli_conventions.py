@@ -24,6 +24,7 @@ def test_every_command_is_grouped_and_has_help(kraken):
     for words in (["user", "ls"], ["token", "list"], ["user", "rm"], ["token", "remove"], ["group", "ls"]):
         assert "--json" in output_of(kraken, *words, "--help").stdout, words
     assert "--config" in output_of(kraken, "help", "node").stdout
+    assert "Usage: kraken cache pin " in output_of(kraken, "help", "cache", "pin").stdout
     assert "Subcommands:" in output_of(kraken, "user", "lst").stderr
     scrub = output_of(kraken, "repair", "scrub", "--help").stdout
     assert "--dry-run" in scrub and "--from-agents" not in scrub
@@ -61,6 +62,9 @@ def test_a_layout_carries_several_images_with_their_signatures(cluster, team, tm
     for name in ("app", "db"):
         pulled = cluster.run("pull", f"{cluster.agents[0].host}:16000/team-a/{team}/{name}:v1", str(tmp_path / "bundle"))
         assert pulled.returncode == 0 and "warning" not in pulled.stdout, pulled
+    entries = json.loads((tmp_path / "bundle/index.json").read_text())["manifests"]
+    by_name = {one.get("annotations", {}).get("org.opencontainers.image.ref.name"): one["digest"] for one in entries}
+    assert (by_name["v1"], by_name[f"team-a/{team}/app:v1"]) == (database["digest"], index["digest"]), "each name selects one image"
 
     # As alice, whom only Docker's file names.
     credentials = {"auth": basic("alice")["Authorization"].removeprefix("Basic ")}
@@ -78,7 +82,7 @@ def test_a_layout_carries_several_images_with_their_signatures(cluster, team, tm
         assert [one["digest"] for one in node.registry("GET", f"/v2/{copy}/app/referrers/{subject}").json()["manifests"]] == [referrer]
 
 
-def test_a_mirror_is_checked_before_any_pull_and_known_by_its_host(kraken):
+def test_a_mirror_is_checked_before_any_pull_and_known_by_its_host(kraken, tmp_path):
     with Cluster(kraken, nodes=1, agents=1) as cluster:
         upstream = Upstream(cluster.nodes[0].host, 0)
         host = f"{cluster.nodes[0].host}:{upstream.server.server_port}"
@@ -95,6 +99,8 @@ def test_a_mirror_is_checked_before_any_pull_and_known_by_its_host(kraken):
             for words in (["preheat", "start", image, "--agents", "*"], ["cache", "pin", image], ["cache", "status"], ["explain", "pull", image]):
                 done = cluster.run(*words)
                 assert done.returncode == 0 and image in done.stdout and "ns--" not in done.stdout, done
+            for server in (f"{cluster.agents[0].host}:16000", f"{cluster.nodes[0].host}:5000"):
+                assert digest in cluster.run("pull", f"{server}/{image}", str(tmp_path)).stdout
             assert digest in cluster.run("tag", "ls", f"{host}/team/app", "--json").stdout
             assert "ns--" in cluster.run("cache", "status", "--json").stdout
         finally:

@@ -39,7 +39,8 @@ def test_the_openapi_file_is_current(kraken, update):
 
 @pytest.mark.cluster(agents=1)
 def test_every_operation_responds_as_described(cluster):
-    paths = json.loads(OPENAPI.read_text())["paths"]
+    document = json.loads(OPENAPI.read_text())
+    paths = document["paths"]
     operations = {one["operationId"]: (method.upper(), path, one) for path, methods in paths.items() for method, one in methods.items()}
     called = set()
 
@@ -52,7 +53,8 @@ def test_every_operation_responds_as_described(cluster):
             ((kind, content),) = described["requestBody"]["content"].items()
             assert errors(body, closed(content["schema"])) == []
             body = (json.dumps(body) if kind == "application/json" else body).encode()
-        response = request(method, cluster.nodes[0].host, 14002, f"{path.format(**values)}?{query}", body=body)
+        port = int(described.get("servers", document["servers"])[0]["url"].rpartition(":")[2])
+        response = request(method, cluster.nodes[0].host, port, f"{path.format(**values)}?{query}", body=body, tls=cluster.admin)
         assert str(response.status) in described["responses"], (operation, response)
         assert errors(response.json(), closed(described["responses"][str(response.status)]["content"]["application/json"]["schema"])) == [], operation
         called.add(operation)

@@ -55,10 +55,10 @@ EDGES["src/api"] = ["http", "src/net"] + GROUND
 EDGES["src/client"] = ["src/artifact", "storage/backend", "http", "src/net"] + GROUND
 EDGES["src/deploy"] = ["src/access", "src/admin", "src/artifact", "src/client/target.h", "src/node/install.h", "src/net"] + GROUND
 EDGES["src/inspect"] = ["src/admin", "storage/kv", "storage/blob/layout.h", "http"] + GROUND
-EDGES["src/offline_repair"] = ["consensus/group", "src/metadata/state", "src/ring", "storage/blob", "storage/kv"] + GROUND
+EDGES["src/offline_repair"] = ["consensus/group", "src/metadata/state", "src/metadata/worth.h", "src/ring", "storage/blob", "storage/kv"] + GROUND
 EDGES["src/runtime"] = ["src/registry/mirror_request.h", "storage/backend/factory.h"] + GROUND
 EDGES["src/doctor"] = ["src/access", "src/admin", "src/agent", "src/client/target.h", "src/node", "src/runtime", "storage/kv", "src/net"] + GROUND
-EDGES["tools"] = ["src/doctor", "src/artifact", "src/client", "src/deploy", "src/inspect", "src/offline_repair", "src/runtime", "src/access", "src/admin", "src/agent", "src/backup", "src/hub/names.h", "src/jobs/record.h", "src/teams/messages.h", "src/tasks/stored_retention.h", "src/node", "src/ring", "storage/backend", "http", "src/net"] + GROUND
+EDGES["tools"] = ["src/doctor", "src/registry/mirror_request.h", "src/artifact", "src/client", "src/deploy", "src/inspect", "src/offline_repair", "src/runtime", "src/access", "src/admin", "src/agent", "src/backup", "src/hub/names.h", "src/jobs/record.h", "src/teams/messages.h", "src/tasks/stored_retention.h", "src/node", "src/ring", "storage/backend", "http", "src/net"] + GROUND
 EDGES["src/content"] = ["http", "src/net"] + GROUND
 for reader in ("blobs", "registry", "agent", "hub", "hub/import", "console", "remotes", "backup", "proxy", "preheat"):
     EDGES[f"src/{reader}"].append("src/content")  # the other roles share the proxy's list

@@ -29,7 +29,7 @@ Result<api::Explanation> ask_node(const Words& words) {
 
 int print_explanation(const Result<api::Explanation>& answer) {
   if (!answer) return report(answer.error(), "explain access");
-  for (const auto& line : answer->lines) fmt::print("{}\n", line);
+  for (const auto& line : answer->lines) fmt::print("{}\n", with_pod_names(line));
   return answer->allowed ? kExitOk : kExitFailed;
 }
 
@@ -56,7 +56,7 @@ int explain_access(Words words) {
   if (!rules) return report(rules.error()), kExitConfig;
   const access::Explanation found =
       access::explain(*rules, words.subject, *access::verb_of(words.verb), words.repository);
-  for (const std::string& line : found.lines) fmt::print("{}\n", line);
+  for (const std::string& line : found.lines) fmt::print("{}\n", with_pod_names(line));
   return found.is_allowed ? kExitOk : kExitFailed;
 }
 

@@ -27,7 +27,10 @@ struct LoginArguments {
 
 Result<> log_in(const LoginArguments& arguments) {
   Caller caller;
-  KR_TRY(const Target node, find_asked(caller, arguments.host, Asked::kPush));
+  KR_TRY(Target node, find_asked(caller, arguments.host, Asked::kPush));
+  if (const auto url = parse_target(arguments.host, 443);
+      arguments.host.starts_with("https://") && url && caller.accepts(*url, std::chrono::seconds(2)))
+    node = *url;
   Login login{.host = node.host,
               .authorization = arguments.sso ? "" : "Basic " + base64(arguments.user + ":" + read_password()),
               .ca = arguments.ca,
@@ -86,7 +89,8 @@ void add_login(CLI::App& app, Invocation& invocation) {
     };
   });
 
-  add_admin_command(app, invocation, "whoami", "Show the user and address that commands use", show_identity, kAccessGroup)
+  add_admin_command(app, invocation, "whoami", "Show the user and address that commands use", show_identity,
+                    kAccessGroup)
       ->footer("Example:\n  kraken whoami");
 
   CLI::App* logout = add_command(app, "logout", "Delete the credentials saved by `kraken login`", kAccessGroup);

@@ -2,6 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "tools/image_names.h"
+
 namespace kraken::tools {
 
 std::string json_list(const std::string& message, const char* key) {
@@ -16,7 +18,7 @@ int change_rights(const std::string& host, api::Call<api::Saved> change, const s
   if (!remains.empty())
     return report(Error{Code::kConflict, fmt::format("the change is saved, but {}", fmt::join(remains, "\n"))});
   if (behind.empty()) {
-    fmt::print("{}\n", done);
+    fmt::print("{}\n", with_pod_names(done));
     return kExitOk;
   }
   return report(Error{Code::kUnavailable, fmt::format("the change is saved but not yet applied on {}; it takes effect "

@@ -19,12 +19,15 @@ int explain_code(const CLI::App& app, const std::vector<std::string>& words) {
   }
   const admin::ProblemKind& kind = admin::problem_kind(code);
   const CLI::App* command = &app;
+  std::string parents;
   for (const std::string& word : words) {
     const auto below = command->get_subcommands([&](const CLI::App* one) { return one->check_name(word); });
-    if (!below.empty()) command = below.front();
+    if (below.empty()) continue;
+    parents += (parents.empty() ? "" : " ") + command->get_name();
+    command = below.front();
   }
   if (command != &app && (kind.code.empty() || words.size() > 1)) {
-    fmt::print("{}", command->help("kraken"));
+    fmt::print("{}", command->help(parents));
     return kExitOk;
   }
   if (kind.code.empty())

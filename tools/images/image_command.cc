@@ -8,9 +8,12 @@
 #include "src/client/layout.h"
 #include "src/hub/names.h"
 #include "src/net/program.h"
+#include "src/registry/mirror_request.h"
+#include "tools/access/docker_credentials.h"
 #include "tools/asked.h"
 #include "tools/caller.h"
 #include "tools/command.h"
+#include "tools/image_names.h"
 #include "tools/images/progress.h"
 #include "tools/images/registry_access.h"
 
@@ -27,7 +30,20 @@ struct ImageName {
   std::string reference;       // tag or digest
   bool has_reference = false;  // otherwise it is the default
   std::string spelling;        // the repository as it was typed
+  std::string upstream;        // the host that the repository begins with, if any
 };
+
+/// For a host that was named without one: that of its login, as other clients assume, or else `usual`.
+std::uint16_t port_of(const std::string& host, std::uint16_t usual) {
+  constexpr std::uint16_t kAdminPort = 14002, kHttpsPort = 443;
+  if (config::is_loopback(host)) return usual;
+  if (const auto login = saved_login(host, 0); login && login->port != 0 && login->port != kAdminPort) {
+    const bool may_have_agent = usual == 16000 && (login->port == 5000 || login->port == 15000);  // a node's own ports
+    return may_have_agent ? usual : login->port;
+  }
+  return docker_login({host, kHttpsPort}) && !Caller().accepts({host, usual}, std::chrono::seconds(2)) ? kHttpsPort
+                                                                                                       : usual;
+}
 
 /// "127.0.0.1:15000/library/app:v1" or "...@sha256:<hex>"; the tag is `latest` where none is given. Where `host` (of
 /// --host) is given no host stands before the repository; "/library/app:v1" has one that is to be found.
@@ -43,9 +59,14 @@ Result<ImageName> parse_image(const std::string& text, const std::string& host, 
     Caller caller;
     KR_TRY(name.registry, find_asked(caller, host, asked));
   } else {
-    KR_TRY(name.registry, parse_target(text.substr(0, slash), default_port));
+    KR_TRY(name.registry, parse_target(text.substr(0, slash), 0));
+    if (name.registry.port == 0) name.registry.port = port_of(name.registry.host, default_port);
   }
   std::string rest = slash == std::string::npos ? text : text.substr(slash + 1);
+  if (begins_with_host(rest)) {
+    name.upstream = rest.substr(0, rest.find('/'));
+    if (const std::size_t colon = name.upstream.find(':'); colon != std::string::npos) rest[colon] = '-';
+  }
   name.spelling = rest.substr(0, rest.find_first_of(":@"));
   name.has_reference = name.spelling != rest;
   if (may_be_model) rest = hub::image_name_of(rest);
@@ -136,16 +157,26 @@ Result<Digest> push(const ImageName& image, const Words& words) {
   return digest;
 }
 
-Result<Digest> pull(const ImageName& image, const Words& words) {
+Result<Digest> pull_from(const Repository& source, const ImageName& image, const Words& words) {
   const bool is_layout = words.directory.empty();
-  KR_TRY(const auto registry,
-         connect_registry(image.registry, image.repository, net::Servers::kNamedOrAgents, kResponseTimeout));
+  KR_TRY(const auto registry, connect_registry(image.registry, source, net::Servers::kNamedOrAgents, kResponseTimeout));
   Progress progress("pull", agents_word(image.registry));
   const client::Transfer transfer{*registry, progress, is_layout ? words.to : words.directory};
-  KR_TRY(const Digest digest, is_layout ? client::pull_layout(transfer, image.reference, !words.no_attachments)
-                                        : pull_files(transfer, image, words.selection));
+  KR_TRY(const Digest digest,
+         is_layout ? client::pull_layout(transfer, image.repository, image.reference, !words.no_attachments)
+                   : pull_files(transfer, image, words.selection));
   progress.finish();
   return digest;
+}
+
+/// A name that begins with a host is a repository of the cluster, or else an image of that mirrored registry.
+Result<Digest> pull(const ImageName& image, const Words& words) {
+  const auto pulled = pull_from(image.repository, image, words);
+  if (pulled || pulled.error().code != Code::kNotFound || image.upstream.empty()) return pulled;
+  const std::string path = image.repository.str().substr(image.upstream.size());
+  const auto source = Repository::parse(registry::mirror_path(image.upstream, true) + path);
+  const auto mirrored = source ? pull_from(*source, image, words) : pulled;
+  return mirrored || mirrored.error().code != Code::kNotFound ? mirrored : pulled;
 }
 
 /// Has the runtime pull the image, then renames it to its name without the registry.
@@ -176,6 +207,10 @@ Result<> push_all(const Words& words) {
   KR_TRY(const auto images, client::images_in(words.from));
   const std::string prefix = words.to.substr(0, words.to.find_last_not_of('/') + 1);
   for (const client::LayoutImage& one : images) {
+    if (one.repository.empty() && !prefix.contains('/') && words.host.empty())
+      return fail(Code::kInvalidArgument,
+                  "the layout has no name for {}; name a repository after the host, as in {}/team/app",
+                  one.digest.str(), prefix);
     const std::string name = prefix + (one.repository.empty() ? "" : "/" + one.repository) +
                              (one.tag.empty() ? "@" + one.digest.str() : ":" + one.tag);
     KR_TRY(const ImageName image, parse_image(name, words.host, Asked::kPush, false));

@@ -125,6 +125,8 @@ void History::check_command(ShardId shard, Index index, const group::Envelope& e
     check_tag(tag_key(retag->repository, retag->tags[0]), retag->expect, *outcome, Tag{retag->manifest, raw(index)}, op);
   } else if (const auto* del = std::get_if<state::DeleteTag>(&*command)) {
     check_tag(tag_key(del->repository, del->tag), del->expect, *outcome, std::nullopt, op);
+  } else if (const auto* expired = std::get_if<state::ForgetCached>(&*command)) {
+    if (outcome->done()) std::erase_if(tags_, [&](const auto& tag) { return tag.second.digest == expired->manifest; });
   } else if (std::holds_alternative<state::AddTask>(*command)) {
     if (outcome->done() && outcome->task_key) tasks_[{shard, outcome->task_key->id()}] = {*outcome->task_key, raw(index), std::nullopt};
   } else if (const auto* claim = std::get_if<state::ClaimTask>(&*command)) {

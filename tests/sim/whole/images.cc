@@ -135,6 +135,7 @@ void Images::look(const state::Command& command, const state::Outcome& outcome) 
   }
   const Digest* const digest = state::sharded_by_digest(command);
   const bool tells = !std::holds_alternative<state::Verified>(command) &&
+                     !std::holds_alternative<state::Disown>(command) &&
                      !std::holds_alternative<state::PutAlias>(command) &&
                      !std::holds_alternative<state::AddTask>(command);
   if (digest != nullptr && tells) changed(*digest, command, outcome);
@@ -145,6 +146,7 @@ void Images::changed(const Digest& digest, const state::Command& command, const 
   if (std::holds_alternative<state::Evict>(command)) promises.clear();  // a cached blob, of cached_images.h
   if (const auto* deleted = std::get_if<state::DeleteIn>(&command))
     std::erase_if(promises, [&](const Promise& promise) { return promise.by == deleted->repository; });
+  if (std::holds_alternative<state::ShortenHold>(command)) promises.clear();  // `gc free` gives them up
   std::erase_if(promises, [&](const Promise& promise) { return promise.until <= outcome.now; });
   if (const auto* commit = std::get_if<state::Commit>(&command))
     promises.push_back(

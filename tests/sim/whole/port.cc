@@ -24,6 +24,7 @@ net::Task<std::string> NodePort::refuse() {
 
 void NodePort::finish(Process& process, Time began, Duration timeout, const std::function<void()>& record) {
   --process.callers;
+  --calls_;
   try {
     const Time due = std::max(began + process.node.to_virtual(timeout), process.node.frozen_until());
     require(world_.events.now() < due + ms(1'000), "37 deadlines", "a request ended long after its deadline");
@@ -33,14 +34,19 @@ void NodePort::finish(Process& process, Time began, Duration timeout, const std:
   }
 }
 
+uint64_t NodePort::begin_call(uint64_t of, ShardId shard, bool linearizable) {
+  if (calls_++ > 0 && of != 0) of = world_.history->begin({});
+  world_.history->called(of, shard, linearizable);
+  return of;
+}
+
 net::Task<std::string> NodePort::propose(ShardId shard, std::string command, Duration deadline) {
   const auto writes_tag = [&] {
     const auto decoded = metadata::state::decode_command(command);
     return decoded && std::holds_alternative<metadata::state::PutManifest>(*decoded);
   };
-  const uint64_t heard = tags_alone && !writes_tag() ? 0 : op;
-  world_.history->called(heard, shard, true);
   if (!world_.nodes[node_]->up()) co_return co_await refuse();
+  const uint64_t heard = begin_call(tags_alone && !writes_tag() ? 0 : op, shard, true);
   Process& process = world_.nodes[node_]->process();
   const Time began = world_.events.now();
   ++process.callers;
@@ -61,9 +67,8 @@ net::Task<std::string> NodePort::propose(ShardId shard, std::string command, Dur
 }
 
 net::Task<std::string> NodePort::query(ShardId shard, std::string query, metadata::Read read, Duration deadline) {
-  const uint64_t heard = tags_alone ? 0 : op;
-  world_.history->called(heard, shard, read == metadata::Read::kLinearizable);
   if (!world_.nodes[node_]->up()) co_return co_await refuse();
+  const uint64_t heard = begin_call(tags_alone ? 0 : op, shard, read == metadata::Read::kLinearizable);
   Process& process = world_.nodes[node_]->process();
   const Time began = world_.events.now();
   ++process.callers;

@@ -45,10 +45,13 @@ class NodePort final : public metadata::Port {
 
  private:
   net::Task<std::string> refuse();
+  /// The history follows one call of an operation at a time, so a concurrent call becomes an operation of its own.
+  uint64_t begin_call(uint64_t of, ShardId shard, bool linearizable);
   void finish(Process& process, Time began, Duration timeout, const std::function<void()>& record);
 
   World& world_;
   VirtualLoop& loop_;
+  int calls_ = 0;  // under way
   size_t node_;
 };
 
