@@ -62,9 +62,16 @@ json backend() {
 
 std::optional<json> entry_schema(std::string_view path, Kind kind) {
   if (kind == Kind::kBackends) return list_of(backend());
-  if (kind == Kind::kRemotes) return map_of({{"anyOf", json::array({remote(), list_of(text())})}});
-  if (kind == Kind::kAccessRules)
-    return list_of(object("", {{"repositories", texts()}, {"to", texts()}, {"may", texts()}}));
+  if (kind == Kind::kRemotes) {
+    json target = remote();  // or only its expressions
+    target.update({{"type", json::array({"object", "array"})}, {"items", text()}});
+    return map_of(target);
+  }
+  if (kind == Kind::kAccessRules) {
+    json rule = object("", {{"repositories", list_of(text())}, {"to", list_of(text())}, {"may", list_of(text())}});
+    rule["required"] = {"repositories", "to", "may"};
+    return list_of(rule);
+  }
   if (kind == Kind::kIssuers)
     return list_of(
         object("issuer audience jwks certificates user groups realm discovery ca token_file client_id client_secret "

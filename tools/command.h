@@ -48,6 +48,7 @@ struct Invocation {
   Output output = Output::kTable;
   std::function<int()> run;
   bool if_exists = false;  // what is not found counts as removed
+  bool wraps_text = false;  // --json, for a command that prints only text
 };
 
 /// The sections of `kraken --help`.

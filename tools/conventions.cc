@@ -1,12 +1,18 @@
 #include "tools/conventions.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include <CLI/CLI.hpp>
 #include <cmath>
 #include <cstdlib>
+#include <fstream>
+#include <nlohmann/json.hpp>
 
 #include "config/values.h"
+#include "src/base/file.h"
 #include "src/base/human.h"
 
 namespace kraken::tools {
@@ -56,9 +62,31 @@ void apply_conventions(CLI::App& app, Invocation& invocation) {
            "--ca", [](const std::string& file) { ::setenv("KRAKEN_CA", file.c_str(), 1); },
            "Trust this CA file, like KRAKEN_CA")
         ->check(CLI::ExistingFile.description(""));
+  if (is_client && !has_option(app, "--json"))
+    app.add_flag("--json", invocation.wraps_text, "Print the result's lines and the exit code as JSON");
   if (is_client && app.check_name("rm"))
     app.add_flag("--if-exists", invocation.if_exists, "Exit with 0 instead of 5 if there is nothing to remove");
   for (CLI::App* command : app.get_subcommands([](CLI::App*) { return true; })) apply_conventions(*command, invocation);
+}
+
+int run_command(const Invocation& invocation) {
+  const auto run_plainly = [&] {
+    const int code = invocation.run ? invocation.run() : int{kExitUsage};
+    return code == kExitNotFound && invocation.if_exists ? int{kExitOk} : code;
+  };
+  if (!invocation.wraps_text) return run_plainly();
+  const UniqueFd text(::memfd_create("output", MFD_CLOEXEC)), output(::fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0));
+  if (text.get() < 0 || output.get() < 0) return report(fail_errno(errno, "--json").error());
+  ::dup2(text.get(), STDOUT_FILENO);
+  const int code = run_plainly();
+  flush_output();
+  ::dup2(output.get(), STDOUT_FILENO);
+  nlohmann::ordered_json result{{"schema", "kraken.result/1"}, {"exit_code", code}, {"lines", nlohmann::json::array()}};
+  std::ifstream printed(fmt::format("/proc/self/fd/{}", text.get()));
+  if (!printed) return report(fail_errno(errno, "--json").error());
+  for (std::string line; std::getline(printed, line);) result["lines"].push_back(line);
+  fmt::print("{}\n", result.dump(2, ' ', false, nlohmann::json::error_handler_t::replace));
+  return code;
 }
 
 CLI::App& chosen_command(CLI::App& app) {

@@ -5,9 +5,12 @@
 
 namespace kraken::tools {
 
-/// Both spellings of `ls` and `rm`; --if-exists for removing; --json beside --output; --ca beside --host; and units
-/// for options that count seconds.
+/// Both spellings of `ls` and `rm`; --if-exists for removing; --json beside --output or --host; --ca beside --host; and
+/// units for options that count seconds.
 void apply_conventions(CLI::App& app, Invocation& invocation);
+
+/// Runs the parsed command, with --if-exists and the --json of a command that has no JSON of its own.
+int run_command(const Invocation& invocation);
 
 /// The innermost command that the parsed words name.
 CLI::App& chosen_command(CLI::App& app);

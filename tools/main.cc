@@ -138,8 +138,7 @@ int parse_and_run(int argc, char** argv) {
     return kExitUsage;
   }
   translate_image_names(chosen_command(app));
-  const int code = invocation.run ? invocation.run() : int{kExitUsage};
-  return code == kExitNotFound && invocation.if_exists ? int{kExitOk} : code;
+  return run_command(invocation);
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "http/errors.h"
+#include "http/request_info.h"
 #include "http/router.h"
 #include "src/agent/scheduler_config.h"
 #include "src/agent/swarm_messages.h"
@@ -164,7 +165,8 @@ net::Task<void> get_swarm(Api api, http::Exchange& exchange) {
   KR_CO_TRY(const auto self, co_await api.scheduler->options());
   SwarmSample sample{self.peer_id.hex(), self.host};
   for (const p2p::TorrentStatus& one : torrents) {
-    sample.torrents.push_back({one.digest.str(), one.ns, one.bytes, one.bytes_here, one.bytes_from_origins, one.bytes_from_peers, one.bytes_given,
+    const std::string name = http::may(exchange.request(), http::Verb::kList, one.ns) ? one.ns : "";
+    sample.torrents.push_back({one.digest.str(), name, one.bytes, one.bytes_here, one.bytes_from_origins, one.bytes_from_peers, one.bytes_given,
                                one.is_complete, one.map, std::string(one.waits_for)});
     for (const auto& [peer, share, from, to] : one.neighbours) sample.torrents.back().neighbours.push_back({peer.peer_id.hex(), peer.ip, peer.origin, share, from, to});
   }

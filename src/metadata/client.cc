@@ -138,7 +138,7 @@ state::TagChange Client::tag_change(TagAction usual, const RequestInfo& request)
 template <class Delete>
 net::Task<state::Outcome> Client::propose_deletion(Delete command, std::string reference, RequestInfo request) {
   command.change = tag_change(TagAction::kDelete, request);
-  if constexpr (std::same_as<Delete, state::DeleteManifest>) command.releases = knows(6) && quota_of(command.repository) != nullptr;
+  if constexpr (std::same_as<Delete, state::DeleteManifest>) command.releases = command.releases && knows(6) && quota_of(command.repository) != nullptr;
   if (!options_.remotes || !keeps_versions()) return propose(command);
   constexpr bool kIsTag = std::same_as<Delete, state::DeleteTag>;
   // With a manifest go its tags, whose names only the entry knows: whoever runs a task sees whether it is the remote's.
@@ -262,7 +262,7 @@ net::Task<> Client::note_elsewhere(Repository repository, TagName tag, std::opti
   co_return std::unexpected(state::error_of(outcome, "caching of a backend's tag"));
 }
 
-net::Task<std::uint32_t> Client::delete_manifest(Repository repository, Digest manifest, bool tombstone, RequestInfo request) {
+net::Task<std::uint32_t> Client::delete_manifest(Repository repository, Digest manifest, bool tombstone, RequestInfo request, bool releases) {
   tombstone = tombstone || backing(repository, std::nullopt).hides;
   const std::string what = fmt::format("delete of manifest {}@{}", repository.str(), manifest.str());
   KR_CO_CHECK(co_await prepare_manifest_delete(*this, repository, manifest));
@@ -273,7 +273,9 @@ net::Task<std::uint32_t> Client::delete_manifest(Repository repository, Digest m
     if (!seen.indexed) KR_CO_CHECK(co_await index_referrers(repository));
   }
   KR_CO_TRY(auto tags, co_await tags_that_may_go(*this, repository, manifest));
-  auto proposing = propose_deletion(state::DeleteManifest{repository, manifest, false, tombstone, {.tags = std::move(tags), .remember = remembers()}, local_change()}, manifest.str(), std::move(request));
+  state::DeleteManifest command{repository, manifest, false, tombstone, {.tags = std::move(tags), .remember = remembers()}, local_change()};
+  command.releases = releases;
+  auto proposing = propose_deletion(std::move(command), manifest.str(), std::move(request));
   KR_CO_TRY(auto outcome, co_await std::move(proposing));
   if (outcome.refusal == state::Refusal::kReferenced)
     co_return fail(Code::kConflict, "index {} of this repository references the manifest; delete the index first", outcome.detail);
@@ -287,10 +289,12 @@ QuotaPort* Client::quota_of(const Repository& repository) const {
   return options_.quotas != nullptr && options_.quotas->covers(repository) ? options_.quotas : nullptr;
 }
 
-net::Task<bool> Client::delete_unneeded(Repository repository, Digest manifest) {
+net::Task<bool> Client::delete_unneeded(Repository repository, Digest manifest, bool releases) {
   KR_CO_CHECK(co_await prepare_manifest_delete(*this, repository, manifest));
   const bool tombstone = backing(repository, std::nullopt).hides;
-  auto proposing = propose_deletion(state::DeleteManifest{repository, manifest, true, tombstone, {.tags = {}, .is_detached = true}, local_change()}, manifest.str());
+  state::DeleteManifest command{repository, manifest, true, tombstone, {.tags = {}, .is_detached = true}, local_change()};
+  command.releases = releases;
+  auto proposing = propose_deletion(std::move(command), manifest.str());
   KR_CO_TRY(const auto outcome, co_await std::move(proposing));
   using state::Refusal;
   const bool is_needed = outcome.refusal == Refusal::kTagged || outcome.refusal == Refusal::kReferenced;

@@ -241,9 +241,10 @@ class Client {
   /// Gives rows to those that were pushed before version 2, a thousand manifests at a time.
   net::Task<> index_referrers(Repository repository);
   /// Removes the manifest and the tags that name it; how many tags. kNotFound. kDenied: one of them is protected.
-  net::Task<std::uint32_t> delete_manifest(Repository repository, Digest manifest, bool tombstone = false, RequestInfo request = {});
+  /// `releases`: under a quota, an index takes along what only it lists.
+  net::Task<std::uint32_t> delete_manifest(Repository repository, Digest manifest, bool tombstone = false, RequestInfo request = {}, bool releases = true);
   /// Unless a tag names it, an index lists it, or its subject is there. Whether it went. Since version 2 of the cluster.
-  net::Task<bool> delete_unneeded(Repository repository, Digest manifest);
+  net::Task<bool> delete_unneeded(Repository repository, Digest manifest, bool releases = true);
 
   // ---- blobs
   net::Task<BlobFound> get_blob(Digest digest, bool with_metainfo = false, Read read = Read::kLinearizable);

@@ -19,6 +19,7 @@ constexpr std::uint32_t kPage = 500;
 // busy nodes a removal that outruns it leaves a million tasks, and gives no room back meanwhile.
 constexpr int kAtOnce = 32;
 constexpr Duration kWorkMax = std::chrono::seconds(30);
+constexpr bool kReleases = false;  // a later pass deletes an index's platforms, and counts them
 
 /// One look at all of it. `left` counts anew.
 class Pass {
@@ -83,7 +84,7 @@ class Pass {
   }
 
   net::Task<void> remove(Digest manifest) {
-    const auto tags = co_await metadata_.delete_manifest(repository_, manifest, false, request_);
+    const auto tags = co_await metadata_.delete_manifest(repository_, manifest, false, request_, kReleases);
     if (tags) {
       ++removal_.manifests;
       removal_.tags += *tags;
@@ -109,7 +110,7 @@ class Pass {
   }
 
   net::Task<void> remove_unneeded(Digest manifest) {
-    KR_CO_TRY(const bool has_gone, co_await metadata_.delete_unneeded(repository_, manifest));
+    KR_CO_TRY(const bool has_gone, co_await metadata_.delete_unneeded(repository_, manifest, kReleases));
     removal_.manifests += has_gone ? 1 : 0;
     co_return Result<>{};
   }

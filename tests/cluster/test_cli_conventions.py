@@ -47,6 +47,8 @@ def test_completion_works_in_each_shell(kraken, tmp_path):
 def test_removing_what_is_absent_has_one_exit_code(cluster, team):
     for words in (["token", team], ["quota", f"{team}/**"], ["retention", f"{team}/**"], ["user", team], ["tag", f"{team}/app:v1"]):
         assert [cluster.run(words[0], "rm", words[1], *more).returncode for more in ([], ["--if-exists"])] == [5, 0], words
+    added = json.loads(cluster.run("group", "add", team, "user:alice", "--json").stdout)
+    assert added == {"schema": "kraken.result/1", "exit_code": 0, "lines": [f"user:alice is in group:{team}"]}
 
 
 @pytest.mark.shared

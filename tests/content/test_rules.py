@@ -212,9 +212,13 @@ def test_content_of_version_2_is_migrated(kraken: str, tmp_path: Path) -> None:
         site.upstream.fault = "limited"
         site.kraken = kraken
         site.restart()
-        assert cache.resolve("v1") == cached.name and cache.tags() == []
+
+        def rows() -> list[str]:
+            return [one["tag"] for one in site.nodes[0].registry("GET", "/catalog/tags/upstream/app").json().get("tags", [])]
+
+        assert cache.resolve("v1") == cached.name and rows() == []
         wait_for(lambda: site.run("rollout", "finish").returncode == 0, 30, "the newest version is active")
-        wait_for(lambda: cache.tags() == ["v1"], 30, "the cached tag has a row")
+        wait_for(lambda: rows() == ["v1"], 30, "the cached tag has a row")
         assert cache.can_pull(cached)
 
         site.command("repair", "--backend")

@@ -25,6 +25,7 @@ RULES = [
     {"repositories": ["**"], "to": ["user:ci", "user:replicator"], "may": ["overwrite", "delete"]},
 ]
 ADMIN_RULE = {"repositories": ["**"], "to": ["user:admin"], "may": ["overwrite", "delete", "admin"]}  # a deployment adds it
+AGENTS_RULE = {"repositories": ["**"], "to": ["group:agents"], "may": ["pull"]}  # and this one
 PROTECT = [{"repositories": ["prod/**"], "tags": "v.*", "from": ["overwrite", "delete"]}]
 RETENTION = [{"repositories": ["ci/**"], "tags": [{"match": "pr-.*", "keep": {"newest": 2}}], "untagged": {"keep": {"pushed_within": "7d"}}}]
 # By idle time only, so that no test depends on how full the machine's disk is.

@@ -73,6 +73,7 @@ class Upstream:
         self.requests: list[str] = []  # their paths
         self.refusals: dict[str, int] = {}  # a status for the paths that contain the key
         self.password: str | None = None  # USER:PASSWORD that every request needs
+        self.is_closed = False
         self.failed_logins = 0
         self.blob_reads = 0
         self.bytes_sent = 0
@@ -101,6 +102,7 @@ class Upstream:
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
 
     def close(self) -> None:
+        self.is_closed = True
         self.second_halves.set()
         self.server.shutdown()
         self.server.server_close()
@@ -124,6 +126,9 @@ class Upstream:
         return self.tags[tag]
 
     def answer(self, exchange: http.server.BaseHTTPRequestHandler, with_body: bool) -> None:
+        if self.is_closed:  # a connection that was kept alive
+            exchange.close_connection = True
+            return None
         reference = exchange.path.rsplit("/", 1)[1]
         is_blob = "/blobs/" in exchange.path
         fault = self.fault

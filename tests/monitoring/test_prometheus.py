@@ -85,7 +85,7 @@ def test_every_query_has_data_and_alerts_follow_the_cluster(kraken, tmp_path):
         prometheus.wait("sum(up) == 5")
         generate_traffic(cluster, 2)
         assert cluster.run("quota", "set", "team-a/**", "100GB").returncode == 0
-        secret = cluster.run("token", "create", "ci", "--may", "pull", "--on", "team-a/**").stdout.strip()
+        secret = cluster.run("token", "create", "ci", "--may", "pull", "--on", "team-a/**").stdout.split()[-1]
         assert cluster.nodes[0].registry("GET", "/v2/", headers=basic("ci", secret), tls=cluster.no_certificate).status == 200
         for verb in ("create", "verify"):
             result = cluster.run("backup", verb)

@@ -12,7 +12,7 @@ import pytest
 from tests.cluster.security.test_route_matrix import Identity, Target, try_routes
 from tests.harness import request, wait_for
 from tests.harness.access import basic
-from tests.harness.production import ADMIN_RULE, RULES
+from tests.harness.production import ADMIN_RULE, AGENTS_RULE, RULES
 from tests.harness.released import LATEST, released_binary
 from tests.harness.routes import routes_of
 from tests.teams.site import Build, Image, TeamSite
@@ -99,7 +99,7 @@ class Model:
 
     def configure(self, team):
         self.configured ^= {(f"user:{self.chance.choice(USERS)}", "pull", team)}
-        rules = [ADMIN_RULE, *RULES] + [{"repositories": [f"{on}/**"], "to": [who], "may": [verb]} for who, verb, on in sorted(self.configured)]
+        rules = [ADMIN_RULE, AGENTS_RULE, *RULES] + [{"repositories": [f"{on}/**"], "to": [who], "may": [verb]} for who, verb, on in sorted(self.configured)]
         for node in self.site.nodes:
             self.site.configure("access", node, rules=rules)
 

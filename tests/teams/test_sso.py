@@ -74,11 +74,12 @@ def test_the_helper_refreshes_once_and_every_group_counts(site, tmp_path):
 
     expire()
     with ThreadPoolExecutor(4) as pool:
-        (secret,) = set(pool.map(lambda _: json.loads(helper(site, tmp_path).stdout)["Secret"], range(4)))
+        secrets = set(pool.map(lambda _: json.loads(helper(site, tmp_path).stdout)["Secret"], range(4)))
     assert len(grants) == 1 and "not found" in helper(site, tmp_path, "other.example").stdout
 
-    login = bearer(site.node, basic("sso", secret), "repository:team-a/app:pull,push")
-    assert site.push(login, "team-a/app", "v1", Image(1)).status == 201
+    for secret in secrets:  # one may have read the new ID token before its exchange
+        login = bearer(site.node, basic("sso", secret), "repository:team-a/app:pull,push")
+        assert site.push(login, "team-a/app", "v1", Image(1)).status == 201
     assert site.get("/catalog/tag/team-a/app:v1", login).json()["by"] == carol.removeprefix("user:")
     site.must("explain", "access", "--as", carol, "--group", "team-a", "--repository", "team-a/app", "--verb", "push", "--host", site.node.host)
     assert b"_claim_names" in site.get("/v2/team-a/app/manifests/v1", basic("sso", issuer.sign(aud="kraken", _claim_names={"groups": "src1"}))).body

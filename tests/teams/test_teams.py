@@ -47,8 +47,8 @@ def test_a_flood_meets_its_quota_and_its_space_returns(site):
 
     site.must("repo", "rm", "team-b/ci", "--yes")
     wait_for(lambda: site.report("usage", "team-b/**")["teams"][0]["unreferenced_bytes"] > 200_000, 30, "the deleted images count as unreferenced")
-    site.restart_nodes()
     assert site.upload(BOB, "team-b/ci", random_bytes(200_000, 10)).status == 201
+    site.restart_nodes()
     assert b"kraken gc free 'team-b/**'" in site.upload(BOB, "team-b/ci", random_bytes(200_000, 11), site.nodes[1]).body
     assert site.cli("gc", "free", "team-b/**").returncode != 0, "it needs a confirmation"
     assert "5 blobs" in site.must("gc", "free", "team-b/**", "--yes")

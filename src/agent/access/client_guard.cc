@@ -55,14 +55,18 @@ bool ClientGuard::is_local(const Operation& operation) const {
   return config::is_loopback(operation.remote_address) && !http::is_proxied(operation.headers);
 }
 
+bool ClientGuard::is_own(const Operation& operation) const {
+  return operation.way.is_certified && operation.way.identity == deps_.certificates.identity();
+}
+
 /// Whether the client acts with the agent's own permissions.
 bool ClientGuard::is_exempt(const Operation& operation) const {
-  if (operation.way.is_certified && operation.way.identity == deps_.certificates.identity()) return true;
+  if (is_own(operation)) return true;
   const http::Route& route = operation.route;
   using enum http::Action;
-  // These reach cached content, or show its names, without naming a repository.
+  // These reach cached content without naming a repository.
   if (deps_.cluster.checks_pull_secrets() && route.need == Need::a_node() &&
-      http::Actions(kReadBlob, kDeleteBlob, kPrefetch, kShow).has(route.action))
+      http::Actions(kReadBlob, kDeleteBlob, kPrefetch).has(route.action))
     return false;
   return is_local(operation) && (!authenticates_local_ || route.need == Need::a_monitor());
 }
@@ -84,11 +88,20 @@ http::Rules ClientGuard::rules() {
     return !operation.object.empty() &&
            http::Actions(http::Action::kReadBlob, http::Action::kReadManifest).has(operation.route.action);
   };
+  const auto may_see_other_teams = [this](const Operation& operation) {
+    return deps_.cluster.checks_pull_secrets() && operation.route.need == Need::a_node() && !operation.permits &&
+           operation.route.action == http::Action::kShow && !is_own(operation);
+  };
+  http::Rule mirror = registry::mirror_rule(deps_.mirrors);
+  mirror.decide = [decide = mirror.decide](Operation& operation) {
+    return refusing_on_error(operation, decide(operation));
+  };
   return {rule([this](const Operation&) { return !deps_.peer_access.is_known(); }, &ClientGuard::await_heartbeat),
-          registry::mirror_rule(deps_.mirrors),
+          mirror,
           rule(exposes_credentials, &ClientGuard::refuse_credentials),
           rule(may_need_secret, &ClientGuard::check_pull_secret),
           rule(needs_review, &ClientGuard::check_permission),
+          rule(may_see_other_teams, &ClientGuard::hide_names),
           registry::alias_rule(deps_.aliases),
           rule(reads_content, &ClientGuard::check_membership)};
 }
@@ -114,9 +127,14 @@ net::Task<Refusal> ClientGuard::refuse_credentials(Operation& /*operation*/) {
   co_return fail(Code::kDenied, "credentials from other hosts require TLS; use https://");
 }
 
-net::Task<Refusal> ClientGuard::check_pull_secret(
-    Operation& operation) {  // Only with `?ns=` are a client's credentials those of the upstream, rather than of this
-                             // agent's address.
+/// Local clients may watch transfers, but with pull secrets they belong to different teams.
+net::Task<Refusal> ClientGuard::hide_names(Operation& operation) {
+  restrict_to_approval(operation);
+  co_return std::nullopt;
+}
+
+net::Task<Refusal> ClientGuard::check_pull_secret(Operation& operation) {
+  // Only with `?ns=` are a client's credentials those of the upstream, rather than of this agent's address.
   access::SecretReview secret{
       .object = access::upstream_object(operation),
       .names_upstream = operation.mirror == Operation::Mirror::kUpstream && !operation.registry.empty()};
@@ -146,6 +164,7 @@ net::Task<Refusal> ClientGuard::check_permission(Operation& operation) {
         "the nodes run a release that cannot check an agent's clients; upgrade them, or set agent.trusted_networks");
   }
   KR_CO_CHECK(result);
+  if (operation.route.need == Need::a_node() && !result->response) result->listable = {"**"};
   restrict_to_approval(operation, result->listable);
   co_return std::move(result->response);
 }

@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "config/config.h"
+#include "config/host_list.h"
 #include "http/router.h"
 #include "http/rules.h"
 #include "src/agent/access/peer_access.h"
@@ -39,12 +40,14 @@ class ClientGuard {
  private:
   bool is_on() const;
   bool is_local(const http::Operation& operation) const;
+  bool is_own(const http::Operation& operation) const;
   bool is_exempt(const http::Operation& operation) const;
   /// Applies while access control is on, except to public routes.
   http::Rule rule(std::function<bool(const http::Operation&)> applies,
                   net::Task<http::Refusal> (ClientGuard::*decide)(http::Operation&));
   net::Task<http::Refusal> await_heartbeat(http::Operation& operation);
   net::Task<http::Refusal> refuse_credentials(http::Operation& operation);
+  net::Task<http::Refusal> hide_names(http::Operation& operation);
   net::Task<http::Refusal> check_pull_secret(http::Operation& operation);
   net::Task<http::Refusal> check_permission(http::Operation& operation);
   net::Task<http::Refusal> check_membership(http::Operation& operation);

@@ -134,10 +134,9 @@ void Images::look(const state::Command& command, const state::Outcome& outcome) 
     pushes_.insert_or_assign(arrive->push, arrive->repository);
   }
   const Digest* const digest = state::sharded_by_digest(command);
-  const bool tells = !std::holds_alternative<state::Verified>(command) &&
-                     !std::holds_alternative<state::Disown>(command) &&
-                     !std::holds_alternative<state::PutAlias>(command) &&
-                     !std::holds_alternative<state::AddTask>(command);
+  const bool tells =
+      !std::holds_alternative<state::Verified>(command) && !std::holds_alternative<state::Disown>(command) &&
+      !std::holds_alternative<state::PutAlias>(command) && !std::holds_alternative<state::AddTask>(command);
   if (digest != nullptr && tells) changed(*digest, command, outcome);
 }
 

@@ -126,8 +126,8 @@ TEST_F(ClientGuardTest, DecidesByIdentityRepositoryAndContent) {
       {"which opens no other blob", blob("app", other, "ns=upstream"), kRemote, "red", 404},
       {"another registry's secret is not passed on", blob("cached/app", known, "ns=other"), kLocal, "red", 401},
       {"a registry that is not mirrored", blob("app", known, "ns=unknown"), kLocal, "", 404},
-      {"no local administration, which would show private names", request_to(kAgentApi.swarm, {}), kLocal, "", 401},
-      {"nor of cached content", request_to(kAgentApi.get_cached, {known}), kLocal, "", 401},
+      {"local administration", request_to(kAgentApi.swarm, {}), kLocal, "", 200},
+      {"but not of cached content", request_to(kAgentApi.get_cached, {known}), kLocal, "", 401},
       {"nor by preloading", request_to(kAgentApi.preload, {"cached/app:v1"}), kLocal, "", 401},
   };
   for (const auto& row : rows) EXPECT_EQ(status(row.request, row.address, row.authorization), row.status) << row.name;

@@ -93,8 +93,10 @@ TEST(Backoff, DoublesUpToItsLimit) {
 }
 
 TEST_F(JobsTest, ANodeThatRestartsHourlyKeepsTheSchedule) {
-  for (int hour = 0; hour <= 48; ++hour, clock_.advance(1h))
+  for (int hour = 0; hour <= 48; ++hour) {
     EXPECT_EQ(sweeps_after(0h, *boot()), hour >= 24 && hour % 6 == 0 ? 2 : 0) << hour;
+    clock_.advance(1h);
+  }
 }
 
 TEST_F(JobsTest, ChangedSettingsWaitForTheFirstDelayAgain) {
@@ -149,8 +151,10 @@ TEST_F(JobsTest, NothingIsStoredBeforeVersion4) {
 TEST_F(JobsTest, ResultsAreStoredAfterAnOutageAndOldOnesErased) {
   const auto node = boot();
   port_.set_down(true);
-  for (int i = 0; i < 12; ++i, clock_.advance(1s))
+  for (int i = 0; i < 12; ++i) {
     must(node->runner.run({.kind = "gc"}, std::bind_front(write_lines, 0)));
+    clock_.advance(1s);
+  }
   port_.set_down(false);
   must(node->runner.tidy());
   EXPECT_EQ(must(boot("b")->runner.list()).size(), 10U);

@@ -101,20 +101,24 @@ TEST_F(ParallelDownloads, LoseSecondsToAnUnansweredRange) {
   EXPECT_GT(ranges_, unanswered_range_);
 }
 
-TEST_F(ParallelDownloads, ContinueAfterAShorterResponse) {
-  const auto open_short = [this](std::uint64_t offset) -> ParallelSource::Opening {
+class ShortResponses : public ParallelDownloads {
+ protected:
+  ParallelSource::Opening open_short(std::uint64_t offset) {
     const std::uint64_t length = std::min(3 * kStep, kObjectBytes - offset);
     auto body = std::make_unique<Body>(*this, offset, length);
     body->bytes_after = kObjectBytes - offset - length;
     co_return body;
-  };
-  const auto read = [&](std::uint64_t length) -> net::Task<std::string> {
-    KR_CO_TRY(const auto download, co_await open_whole(open_short, length));
+  }
+  net::Task<std::string> read(std::uint64_t length) {
+    KR_CO_TRY(const auto download, co_await open_whole(std::bind_front(&ShortResponses::open_short, this), length));
     std::string received, buffer(100'000, '\0');
     while (const std::size_t count = (co_await download->read(buffer)).value()) received.append(buffer, 0, count);
     EXPECT_EQ(download->bytes, received.size());
     co_return received;
-  };
+  }
+};
+
+TEST_F(ShortResponses, AreContinued) {
   EXPECT_TRUE(clock_.run(loop_.executor(), read(UINT64_MAX)).value() == object_);
   EXPECT_TRUE(clock_.run(loop_.executor(), read(10 * kStep)).value() == object_.substr(0, 10 * kStep));
 }
