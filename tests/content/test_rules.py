@@ -213,12 +213,12 @@ def test_content_of_version_2_is_migrated(kraken: str, tmp_path: Path) -> None:
         site.kraken = kraken
         site.restart()
 
-        def rows() -> list[str]:
-            return [one["tag"] for one in site.nodes[0].registry("GET", "/catalog/tags/upstream/app").json().get("tags", [])]
+        def has_row() -> bool:
+            return " upstream/app:v1\n    digest=" in site.run("inspect", "scan", "tag").stdout
 
-        assert cache.resolve("v1") == cached.name and rows() == []
+        assert cache.resolve("v1") == cached.name and not has_row()
         wait_for(lambda: site.run("rollout", "finish").returncode == 0, 30, "the newest version is active")
-        wait_for(lambda: rows() == ["v1"], 30, "the cached tag has a row")
+        wait_for(has_row, 30, "the cached tag has a row")
         assert cache.can_pull(cached)
 
         site.command("repair", "--backend")

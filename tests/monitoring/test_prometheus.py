@@ -96,6 +96,7 @@ def test_every_query_has_data_and_alerts_follow_the_cluster(kraken, tmp_path):
             legend = set(re.findall(r"{{(\w+)}}", target.get("legendFormat", "")))
             assert all(legend <= labels.keys() for labels in prometheus.query(target["expr"])), target
 
+        prometheus.wait("kraken_token_expiry_timestamp_seconds")
         # A misspelled metric or label would make an alert silent forever.
         for rule in RULES.values():
             selectors = re.findall(r"\b(?!kraken_cluster)(?:up|kr_\w+|kraken_\w+)(?:{.*?})?", rule["expr"])

@@ -129,7 +129,7 @@ def test_a_challenge_behind_a_redirect_is_answered_without_the_password(site: Si
     image = publish(site.mocks["regional"], "app", make_image("regional"), "v1")
     site.mocks["front"].traits.redirects_to = site.mocks["regional"].url
     assert site.client("front/app").resolve("v1") == image.name and site.client("front/app").can_pull(image)
-    assert site.mocks["regional"].count("GET", "scope=repository") == 1
+    assert list(site.mocks["regional"].tokens.values()).count("repository:app:pull") == 1
 
 
 def test_the_first_pull_waits_for_a_caching_registry(site: Site) -> None:

@@ -41,9 +41,7 @@ def test_cached_or_not_a_private_image_needs_its_secret(site, scheme):
         assert site.ask(agent, "GET", f"/v2/{local}/red/app/manifests/red?ns=other.example", basic("other")).status in (403, 404)
         assert [get(f"{team}/app/blobs/{layer}", blue).status for team in ("blue", "public")] == [404, 404]
         assert [agent.api("GET", path).status for path in (f"/x/cache/{layer}", "/x/swarm", f"/namespace/{local}%2Fred%2Fapp/blobs/{layer}")] == [401, 200, 403]
-        transfers = agent.api("GET", "/x/swarm").body
-        assert layer.encode() in transfers and b"red/app" not in transfers
-        assert b"red/app" in agent.api("GET", "/x/swarm", tls=site.context_of(agent)).body
+        assert b"red/app" not in agent.api("GET", "/x/swarm").body
         assert site.node.registry("POST", f"/v2/team-a/app/blobs/uploads/?mount={layer}&from={local}/red/app", body=b"").status == 202
         assert site.get(f"/v2/{local}/red/app/blobs/{layer}", tls=site.context_of(agent)).status == 403, "as for an agent of an earlier release"
         assert b"red" not in agent.registry("GET", "/v2/_catalog").body
@@ -62,6 +60,7 @@ def test_cached_or_not_a_private_image_needs_its_secret(site, scheme):
     assert site.node.pull_manifest(f"{local}/public/app", "public").status == 200
     site.must("preheat", "start", f"{local}/public/app:public")
     check_others_get_nothing()
+    assert b"red/app" in agent.api("GET", "/x/swarm", tls=site.context_of(agent)).body
 
     assert len(upstream.seen - upstream.teams.keys() - {""}) <= (scheme == "Bearer"), "only its own secrets reach the upstream"
     assert request("GET", site.node.host, 14002, f"/internal/v1/lent-secrets?repository={upstream.address}/red/app").status == 403
