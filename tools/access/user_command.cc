@@ -51,7 +51,9 @@ Result<int> change_password(const AdminSession& cluster) {
 }
 
 Result<int> list_groups(const AdminSession& cluster) {
-  KR_TRY(const api::Directory directory, cluster.call(api::kPermissions.list()));
+  auto call = api::kPermissions.list();
+  call.set("groups", "true");
+  KR_TRY(const api::Directory directory, cluster.call(std::move(call)));
   std::map<std::string, std::vector<std::string>> members;
   for (const auto& [who, groups] : directory.groups)
     for (const std::string& group : groups) members[group.substr(group.find(':') + 1)].push_back(who);

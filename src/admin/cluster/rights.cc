@@ -337,9 +337,10 @@ net::Task<api::Directory> list(Shared deps, const RequestHead& head) {
   for (const config::AccessRule& rule : directory.rules())
     if (sees_all || may(head, http::Verb::kAdmin, rule.repositories.front()))
       all.rules.push_back({rule.to.front(), rule.repositories.front(), rule.may});
+  const bool wants_groups = head.query("groups") == "true";
   for (auto [who, of] : directory.groups()) {
     std::erase_if(of, [&](const std::string& group) {
-      return !sees_all && !may(head, http::Verb::kAdmin, group.substr(group.find(':') + 1) + "/**");
+      return !sees_all && !(wants_groups && may(head, http::Verb::kAdmin, group.substr(group.find(':') + 1) + "/**"));
     });
     if (!of.empty()) all.groups.push_back({who, std::move(of)});
   }

@@ -31,7 +31,7 @@ export async function showAccess({root, session, signal}) {
   const sections = SECTIONS.filter(([, path]) => (path === "/blocks" ? session.admin : session.team_admin));
   await poll(signal, 15, async () => {
     const paths = [...new Set(sections.map(([, path]) => path))];
-    const answers = new Map(await Promise.all(paths.map(async path => [path, await get(path, {}, signal)])));
+    const answers = new Map(await Promise.all(paths.map(async path => [path, await get(path, path === "/rights" ? {groups: true} : {}, signal)])));
     render(view, sections.map(([title, path, show]) => card(title, show(answers.get(path)))));
   });
 }
