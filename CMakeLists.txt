@@ -17,7 +17,7 @@ foreach(folder IN ITEMS
     src/base src/core src/ring config src/net http src/api
     consensus/raft storage/kv consensus/group src/metadata
     storage/backend storage/blob src/content src/blobs src/jobs src/tasks src/p2p src/registry
-    src/access src/remotes src/backup src/proxy src/origin src/tracker src/build_index src/agent src/admin src/preheat src/teams src/console src/node
+    src/access src/remotes src/backup src/proxy src/origin src/tracker src/build_index src/unpack src/agent src/admin src/preheat src/teams src/console src/node
     src/artifact src/hub src/hub/import src/client src/deploy src/inspect src/offline_repair src/runtime src/doctor tools)
   add_subdirectory(${folder})
 endforeach()

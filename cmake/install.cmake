@@ -14,7 +14,8 @@ install(CODE "
   file(INSTALL \${generated}/kraken DESTINATION \${CMAKE_INSTALL_PREFIX}/share/bash-completion/completions)
   file(REMOVE_RECURSE \${generated})")
 
-install(FILES packaging/systemd/kraken-node.service packaging/systemd/kraken-agent.service DESTINATION lib/systemd/system)
+install(FILES packaging/systemd/kraken-node.service packaging/systemd/kraken-agent.service packaging/systemd/kraken-unpack.service
+  DESTINATION lib/systemd/system)
 install(FILES packaging/sysusers.conf DESTINATION lib/sysusers.d RENAME kraken.conf)
 install(FILES config/examples/node.yaml config/examples/agent.yaml DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR})

@@ -51,6 +51,7 @@ pkg_check_modules(re2 REQUIRED IMPORTED_TARGET re2)
 # Its -pthread does nothing with this C library, but a precompiled header made without it would be refused.
 set_target_properties(PkgConfig::re2 PROPERTIES INTERFACE_COMPILE_OPTIONS "")
 pkg_check_modules(libzstd REQUIRED IMPORTED_TARGET libzstd)
+pkg_check_modules(libnghttp2 REQUIRED IMPORTED_TARGET libnghttp2)
 pkg_check_modules(libpsl REQUIRED IMPORTED_TARGET libpsl)
 pkg_check_modules(libmariadb REQUIRED IMPORTED_TARGET libmariadb)
 pkg_check_modules(sqlite3 REQUIRED IMPORTED_TARGET sqlite3)
@@ -185,7 +186,7 @@ function(kraken_library target)
   elseif(KRAKEN_QUICK AND NOT target MATCHES "_memory$")
     set_property(GLOBAL APPEND PROPERTY KRAKEN_OPTIMISED_OBJECTS $<TARGET_OBJECTS:${target}>)
   # LTO optimises everything a second time, which is worth it only for code that serves pushes and pulls.
-  elseif(KRAKEN_LTO AND target MATCHES "^kraken_(tools|config|src_(admin|backup|client|console|deploy|doctor|hub_import|inspect|offline_repair|preheat|runtime))$")
+  elseif(KRAKEN_LTO AND target MATCHES "^kraken_(tools|config|src_(admin|backup|client|console|deploy|doctor|hub_import|inspect|offline_repair|preheat|runtime|unpack))$")
     set(code cold)
   elseif(KRAKEN_LTO AND target MATCHES "^kraken_(swarm_sim|tests_.*)$")
     target_compile_options(${target} PRIVATE -O1)
@@ -195,6 +196,26 @@ function(kraken_library target)
     set_property(GLOBAL APPEND PROPERTY KRAKEN_OPTIMISED_OBJECTS $<TARGET_OBJECTS:${target}>)
   endif()
   kraken_set_code(${target} ${code})
+endfunction()
+
+# The messages of NAME.proto in the current folder.
+function(kraken_protobuf target name)
+  file(RELATIVE_PATH folder ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
+  set(generated ${CMAKE_BINARY_DIR}/generated)
+  add_custom_command(
+    OUTPUT ${generated}/${folder}/${name}.pb.cc ${generated}/${folder}/${name}.pb.h
+    COMMAND ${CMAKE_COMMAND} -E make_directory ${generated}
+    COMMAND protobuf::protoc --proto_path=${CMAKE_SOURCE_DIR} --cpp_out=${generated} ${CMAKE_CURRENT_SOURCE_DIR}/${name}.proto
+    DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${name}.proto
+    VERBATIM)
+  # Generated code does not keep our warnings.
+  add_library(${target} STATIC ${generated}/${folder}/${name}.pb.cc)
+  target_include_directories(${target} SYSTEM PUBLIC ${generated})
+  target_compile_options(${target} PRIVATE -w)
+  target_link_libraries(${target} PUBLIC protobuf::libprotobuf-lite)
+  if(KRAKEN_SANITIZE)
+    target_compile_options(${target} PRIVATE -fsanitize=${KRAKEN_SANITIZE})
+  endif()
 endfunction()
 
 function(kraken_executable target)

@@ -34,4 +34,8 @@ std::string last_forwarded(const Headers& headers, std::string_view name) {
   return values.substr(values.find_last_of(", \t") + 1);
 }
 
+std::string client_url(const Operation& request, std::string_view path) {
+  return fmt::format("{}://{}{}", request.way.is_secure ? "https" : "http", request.headers.first("Host"), path);
+}
+
 }  // namespace kraken::http

@@ -20,4 +20,10 @@ std::optional<std::string> forwarded_client(const Headers& headers, const std::s
 /// The last value of a header such as X-Forwarded-Proto, which is that of the nearest proxy.
 std::string last_forwarded(const Headers& headers, std::string_view name);
 
+/// An upload's Location as an absolute URL, for the clients that need one. The node that the client connected to sets
+/// it.
+inline constexpr const char* kUploadUrlHeader = "Docker-Upload-Location";
+/// The URL of `path` on the server that the client connected to, which may be a trusted proxy.
+std::string client_url(const Operation& request, std::string_view path);
+
 }  // namespace kraken::http

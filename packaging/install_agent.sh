@@ -2,6 +2,7 @@
 #
 # Makes this host a Kraken agent: curl -fsSL http://NODE:5000/install | bash [-s -- --dry-run | --uninstall | --no-runtime]
 # Reads KRAKEN_TOKEN or AUTH_SECRET, VM_IP, VM_ID, CACHE_{SIZE,RESERVE}, AGENT_{REGISTRY,PEER,SERVER}_PORT and MIRROR_REGISTRIES.
+# UNPACK_IMAGES=true also enables kraken-unpack.service, for `kraken preheat start --unpack`.
 # The cluster supplies their defaults. MIRROR_REGISTRIES adds to the cluster's list.
 # KRAKEN_PACKAGE names a .deb file to use instead of the cluster's, for a host of another architecture.
 # The body is one group, which Bash parses whole before it runs any of it.
@@ -132,6 +133,7 @@
   if [ -n "$uninstall" ]; then
     command -v kraken >/dev/null || die "Kraken is not installed"
     step "restore the container runtimes' settings" as_root kraken runtime remove --yes
+    ! systemctl is-enabled --quiet kraken-unpack 2>/dev/null || step "stop kraken-unpack" as_root systemctl disable --quiet --now kraken-unpack
     step "stop the agent" as_root systemctl disable --quiet --now kraken-agent
     [ -e /etc/kraken/node.yaml ] || step "remove the package, keeping /var/lib/kraken" remove_package
     exit
@@ -170,5 +172,6 @@ END
   IFS=', ' read -ra mirrored <<<"${MIRROR_REGISTRIES:-}"
   [ -e /var/lib/kraken-runtime ] && [ -z "${MIRROR_REGISTRIES:-}" ] || mirrored+=("${registries[@]}")
   [ -z "$runtime" ] || step "configure the container runtimes" as_root kraken runtime configure --yes --with-cluster-list ${mirrored:+--registry "${mirrored[@]}"}
+  [ "${UNPACK_IMAGES:-}" != true ] || step "start kraken-unpack" as_root systemctl enable --quiet --now kraken-unpack
   step "run kraken doctor" as_root kraken doctor
 }

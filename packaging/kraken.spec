@@ -13,11 +13,12 @@ Summary: Peer-to-peer container image registry
 License: Unspecified
 AutoReqProv: no
 Requires: libc.so.6(GLIBC_2.34)(64bit), libgcc_s.so.1()(64bit), systemd
-Recommends: ca-certificates
+Recommends: ca-certificates, /usr/bin/igzip
 
 %description
 The kraken binary and the kraken-node and kraken-agent services. Neither starts
-automatically: write its configuration in /etc/kraken, then start it.
+automatically: write its configuration in /etc/kraken, then start it. The optional
+kraken-unpack service unpacks preheated images into the container runtime.
 
 %install
 mkdir -p %{buildroot}/etc/kraken
@@ -30,7 +31,7 @@ systemd-sysusers /usr/lib/sysusers.d/kraken.conf
 %preun
 if [ "$1" = 0 ]; then
   [ ! -e /etc/kraken/agent.yaml ] || kraken runtime remove --yes || true
-  [ ! -d /run/systemd/system ] || systemctl disable --quiet --now kraken-node kraken-agent
+  [ ! -d /run/systemd/system ] || systemctl disable --quiet --now kraken-node kraken-agent kraken-unpack
 fi
 
 %files

@@ -9,12 +9,12 @@ KRAKEN_BUILD_PACKAGES=(
   libboost1.81-dev libboost-url1.81-dev librocksdb-dev libsnappy-dev libbz2-dev liblz4-dev libzstd-dev zlib1g-dev libisal-dev libssl-dev
   nlohmann-json3-dev libxxhash-dev libmurmurhash-dev protobuf-compiler libprotobuf-dev libyaml-cpp-dev libpugixml-dev
   libspdlog-dev libfmt-dev libcli11-dev prometheus-cpp-dev libcivetweb-dev libre2-dev libpsl-dev libjemalloc-dev
-  libmariadb-dev libsqlite3-dev libtomlplusplus-dev
+  libmariadb-dev libsqlite3-dev libtomlplusplus-dev libnghttp2-dev
 )
 # Also for optimised and instrumented builds, simulators and benchmarks.
 KRAKEN_PACKAGES=("${KRAKEN_BUILD_PACKAGES[@]}" llvm-19 libclang-rt-19-dev libgtest-dev libgmock-dev python3-pip curl skopeo zstd iproute2)
 # For scripts/test without options.
-KRAKEN_RUNNER_PACKAGES=(libgtest-dev libgmock-dev python3-pytest python3-pytest-timeout python3-pytest-xdist python3-yaml rocksdb-tools)
+KRAKEN_RUNNER_PACKAGES=(libgtest-dev libgmock-dev python3-pytest python3-pytest-timeout python3-pytest-xdist python3-yaml python3-h2 rocksdb-tools)
 # For scripts/test --all.
 KRAKEN_TEST_PACKAGES=("${KRAKEN_RUNNER_PACKAGES[@]}" python3-jsonschema python3-markdown-it python3-selenium
   tinyproxy-bin libnss-wrapper redis-tools mariadb-server-core mariadb-client-core)

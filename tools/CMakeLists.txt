@@ -8,12 +8,12 @@ kraken_library(kraken_tools
     diagnose/bundle_command.cc diagnose/canary_command.cc diagnose/doctor_command.cc diagnose/events_command.cc diagnose/explain_pull_command.cc diagnose/heal_command.cc diagnose/health_command.cc diagnose/help_command.cc diagnose/problem_output.cc diagnose/redactor.cc diagnose/status_command.cc diagnose/swarm_command.cc diagnose/top_command.cc diagnose/tune_command.cc
     images/catalog_command.cc images/image_command.cc images/preheat_command.cc images/progress.cc images/registry_access.cc images/repo_command.cc
     inspect/inspect_command.cc inspect/rows.cc
-    run/config_command.cc run/kubernetes.cc run/node_command.cc run/runtime_command.cc run/serve_command.cc run/service_manager.cc run/signals.cc run/testfs.cc run/testfs_command.cc run/watchers.cc
+    run/config_command.cc run/kubernetes.cc run/node_command.cc run/runtime_command.cc run/serve_command.cc run/service_manager.cc run/signals.cc run/testfs.cc run/testfs_command.cc run/unpack_command.cc run/watchers.cc
     storage/backend_command.cc storage/cache_command.cc storage/gc_command.cc storage/job_command.cc storage/replicate_command.cc storage/retention_command.cc storage/task_command.cc
     teams/block_command.cc teams/usage_command.cc
   DEPS
     kraken_src_node kraken_src_access kraken_src_agent kraken_src_admin kraken_src_teams kraken_storage_kv_rocksdb kraken_http kraken_src_net kraken_config kraken_src_core kraken_src_ring kraken_src_metadata kraken_storage_backend kraken_storage_blob
-    kraken_consensus_group kraken_src_client kraken_src_deploy kraken_src_doctor kraken_src_inspect kraken_src_offline_repair kraken_src_runtime
+    kraken_consensus_group kraken_src_client kraken_src_deploy kraken_src_doctor kraken_src_inspect kraken_src_offline_repair kraken_src_runtime kraken_src_unpack
     CLI11::CLI11 nlohmann_json::nlohmann_json)
 # Sanitizers bring an allocator of their own.
 if(NOT KRAKEN_SANITIZE AND NOT KRAKEN_FUZZ)

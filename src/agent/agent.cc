@@ -26,6 +26,7 @@
 #include "src/agent/names/referrers.h"
 #include "src/agent/running_pulls.h"
 #include "src/agent/scheduler_config.h"
+#include "src/agent/unpack_queue.h"
 #include "src/agent/cache/storage.h"
 #include "src/agent/access/trust_follower.h"
 #include "src/api/table.h"
@@ -37,6 +38,7 @@
 #include "src/hub/clients.h"
 #include "src/hub/routes.h"
 #include "src/net/certificates.h"
+#include "src/net/deadline.h"
 #include "src/net/file_pool.h"
 #include "src/net/listen.h"
 #include "src/net/loop.h"
@@ -195,6 +197,7 @@ class Running final : public Agent {
                                       .check_content = std::bind_front(&ClientGuard::check_blob, guard), .is_cached = is_cached,
                                       .unverified = std::make_shared<hub::UnverifiedRanges>(std::filesystem::path(config_.cache_dir()) / kUnverifiedName, pool_)});
     add_registries_route(routes, cluster_);
+    add_unpack_route(routes, unpack_queue_);
     add_routes(routes, api);
     http::Router pulls = api::routes_on(routes, http::Port::kAgentRegistryPort);
     pulls.wrap(running_pulls_.counter());
@@ -266,6 +269,11 @@ class Running final : public Agent {
 
   net::Task<void> preload(QualifiedTag tag, std::string runtime, std::string ns) {
     if (runtime != "docker" && runtime != "containerd") co_return fail(Code::kInvalidArgument, "unsupported runtime {}: expected docker or containerd", runtime);
+    if (unpack_queue_.has_worker() && (runtime == "docker" || ns.empty() || ns == "k8s.io")) {
+      auto unpacking = preheater_.preload(tag, runtime == "docker" ? unpack::kDocker : unpack::kCri);
+      const auto unpacked = co_await net::with_deadline(kPreloadMax, std::move(unpacking), "preload");
+      if (unpacked || unpacked.error().code != Code::kUnsupported) co_return unpacked;
+    }
     const std::string here = net::is_loopback(config_.agent.host) ? config_.agent.host : "127.0.0.1";
     std::string registry = config::host_with_port(here, ports().registry);
     if (runtime == "containerd") co_return co_await containerd_pull(std::move(ns), std::move(registry), std::move(tag), kPreloadMax);
@@ -407,7 +415,8 @@ class Running final : public Agent {
   Blobs blobs_;
   const content::Store store_{policy_.blocks(), blobs_, blobs_};
   Condition condition_;
-  Preheater preheater_{cluster_, store_, blobs_, aliases_, scheduler_};
+  UnpackQueue unpack_queue_{config_.agent.access == "user"};
+  Preheater preheater_{cluster_, store_, blobs_, aliases_, scheduler_, unpack_queue_};
   std::string listed_as_;  // the address under which the cluster has this agent; on the loop of scope_, and after it has ended
   std::string reports_to_;  // the label of the node that answered the last report; on the loop of scope_
   std::shared_ptr<ClientGuard> guard_;

@@ -6,6 +6,7 @@
 
 #include "src/base/backoff.h"
 #include "src/base/log.h"
+#include "src/registry/container_image.h"
 #include "src/registry/image_blobs.h"
 
 namespace kraken::agent {
@@ -51,7 +52,8 @@ net::Task<> Preheater::poll_loop() {
 }
 
 net::Task<Duration> Preheater::poll() {
-  preheat::Report report{.name = name_, .address = address_, .jobs = {}, .supports_include = true};
+  preheat::Report report{
+      .name = name_, .address = address_, .jobs = {}, .supports_include = true, .supports_unpack = true};
   for (const auto& job : jobs_) {
     preheat::Progress& progress = report.jobs[job->assignment.id] = job->progress;
     if (!job->downloading) continue;
@@ -91,6 +93,7 @@ net::Task<> Preheater::download_loop() {
       KR_CO_CHECK(co_await net::sleep_for(kPreheatRetry.delay(attempt + 1)));
       result = co_await download(*job);
     }
+    if (result && job->assignment.unpack) result = co_await unpack_job(*job);
     job->progress.finished = true;
     if (!result) job->progress.error = result.error().to_string().substr(0, preheat::kErrorBytesMax);
     log::info("agent.preheat_ended", "id={} bytes={} error=\"{}\"", job->assignment.id, job->progress.done_bytes,
@@ -126,6 +129,37 @@ net::Task<> Preheater::download(Job& job) {
     if (!blobs_.storage().cached_bytes(digest))
       co_return fail(Code::kDiskFull, "the image does not fit in the agent's cache");
   co_return Result<>();
+}
+
+net::Task<> Preheater::unpack_job(const Job& job) const {
+  const std::string& platform = job.assignment.platform;
+  if (!platform.empty() && platform != registry::kAllPlatforms && !(platform + "/").starts_with(host_platform() + "/"))
+    co_return fail(Code::kInvalidArgument, "the job is for {}, and this host runs {}", platform, host_platform());
+  KR_CO_TRY(auto repository, Repository::parse(job.assignment.repository));
+  KR_CO_TRY(const auto digest, Digest::parse(job.assignment.digest));
+  KR_CO_TRY(auto task, co_await unpack_task(repository, digest));
+  const auto permit = content::Permit::for_preheat(repository);
+  const auto is_unwanted = [&] { return job.is_withdrawn || !store_.check(permit, digest); };
+  const auto unpacked = co_await unpack_queue_.run(std::move(task), is_unwanted);
+  KR_CO_CHECK(store_.check(permit, digest));  // it may have been blocked meanwhile
+  co_return unpacked;
+}
+
+net::Task<> Preheater::preload(QualifiedTag tag, std::string api) const {
+  KR_CO_TRY(const auto manifest, co_await store_.manifest(content::Permit::for_preheat(tag.repository), tag.tag));
+  KR_CO_TRY(auto task, co_await unpack_task(tag.repository, manifest.digest));
+  task.api = std::move(api);
+  co_return co_await unpack_queue_.run(std::move(task));
+}
+
+net::Task<unpack::Task> Preheater::unpack_task(Repository repository, Digest digest) const {
+  const registry::Interfaces source{.store = &store_, .aliases = &aliases_};
+  const auto permit = content::Permit::for_preheat(repository);
+  KR_CO_CHECK(co_await registry::check_container_image(source, permit, digest, host_platform()));
+  KR_CO_TRY(const auto parts, co_await registry::image_blobs(source, permit, digest, host_platform()));
+  unpack::Task task{.repository = repository.str(), .digest = digest.str()};
+  for (const auto& [blob, bytes] : parts) task.bytes += bytes;
+  co_return task;
 }
 
 net::Task<> Preheater::yield_to_pulls(const Job& job, Digest digest) {

@@ -1,8 +1,9 @@
 #pragma once
-// Downloads the images of this agent's preheat jobs, one blob at a time, and reports its progress (src/preheat).
-// Threads: the loop of the scope that it is started in.
+// Downloads the images of this agent's preheat jobs, one blob at a time, has them unpacked if the job says so, and
+// reports its progress (src/preheat). Threads: the loop of the scope that it is started in.
 
 #include "src/agent/blobs.h"
+#include "src/agent/unpack_queue.h"
 #include "src/preheat/protocol.h"
 
 namespace kraken::agent {
@@ -11,13 +12,20 @@ class Preheater {
  public:
   /// The references outlive it.
   Preheater(Cluster& cluster, const content::Store& store, Blobs& blobs, registry::Aliases& aliases,
-            p2p::Scheduler& scheduler)
-      : cluster_(cluster), store_(store), blobs_(blobs), aliases_(aliases), scheduler_(scheduler) {}
+            p2p::Scheduler& scheduler, UnpackQueue& unpack_queue)
+      : cluster_(cluster),
+        store_(store),
+        blobs_(blobs),
+        aliases_(aliases),
+        scheduler_(scheduler),
+        unpack_queue_(unpack_queue) {}
 
   /// `scope` stops before this is destroyed.
   void start(net::Scope& scope);
   /// A heartbeat response said that some agent has a job. Takes the heartbeat's name and address.
   void wake(std::string name, std::string address);
+  /// Has the tag's image unpacked outside any job, by a runtime with that API. Any loop.
+  net::Task<> preload(QualifiedTag tag, std::string api) const;
 
  private:
   struct Job {
@@ -32,6 +40,8 @@ class Preheater {
   net::Task<Duration> poll();
   net::Task<> download_loop();
   net::Task<> download(Job& job);
+  net::Task<> unpack_job(const Job& job) const;
+  net::Task<unpack::Task> unpack_task(Repository repository, Digest digest) const;
   /// Waits a while for all pulls, and as long as the job lasts for one of this blob that bypasses the cache.
   net::Task<> yield_to_pulls(const Job& job, Digest digest);
 
@@ -40,6 +50,7 @@ class Preheater {
   Blobs& blobs_;
   registry::Aliases& aliases_;
   p2p::Scheduler& scheduler_;
+  UnpackQueue& unpack_queue_;
   std::string name_;
   std::string address_;
   std::vector<std::shared_ptr<Job>> jobs_;  // oldest first; only poll() changes the list

@@ -1,6 +1,6 @@
 #pragma once
-// Preload: the container runtime of this host is asked to pull an image through this agent (facts §1.4). Docker over its
-// unix socket. containerd's API is gRPC, which Debian's C++ has no light client for: its own ctr, or else crictl, is run.
+// Preload on a host without `kraken runtime unpack`, where the operator has given the agent access to the runtime: Docker's
+// socket, or containerd's ctr or crictl. Only ctr can pull into another namespace than the kubelet's.
 
 #include <string>
 

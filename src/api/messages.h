@@ -173,7 +173,8 @@ struct PreheatRequest {
   Names agents{}, include{};
   std::string platform{};
   std::int64_t timeout_seconds = 3600;
-  void fields(this auto& s, auto each) { KR_ADDED(image, agents, include, platform, timeout_seconds) }
+  bool unpack = false;
+  void fields(this auto& s, auto each) { KR_ADDED(image, agents, include, platform, timeout_seconds, unpack) }
 };
 
 struct PreheatJob {
@@ -186,9 +187,11 @@ struct PreheatJob {
   std::optional<std::uint64_t> total_bytes{};
   std::map<std::string, std::string> failures{};
   Text warning{};
+  bool unpack = false;
   void fields(this auto& s, auto each) {
     KR_REQUIRED(id, image, digest, platform)
-    KR_ADDED(include) KR_REQUIRED(by, created, state, done, of, failed, done_bytes, total_bytes, failures, warning)
+    KR_ADDED(include, unpack)
+    KR_REQUIRED(by, created, state, done, of, failed, done_bytes, total_bytes, failures, warning)
   }
 };
 

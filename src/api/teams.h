@@ -152,6 +152,8 @@ inline constexpr struct Preheat {
   // Harbor appends these two paths to the endpoint that it is given, which is the only place to name agents.
   Route notify_agents = admin(kPost, "/preheat/<agents>/registry/notifications", kAuthenticated, kRegistryPort);
   Route health = admin(kGet, "/preheat/<agents>/health", kAnybody, kRegistryPort);
+  Route notify_unpack = admin(kPost, "/preheat/<agents>/unpack/registry/notifications", kAuthenticated, kRegistryPort);
+  Route unpack_health = admin(kGet, "/preheat/<agents>/unpack/health", kAnybody, kRegistryPort);
   Typed<void, RawJson> node_agents{admin(kGet, "/internal/v1/preheat/agents")};
   Typed<ById, RawJson> node_progress{admin(kGet, "/internal/v1/preheat/progress/<id>")};
 } kPreheat;

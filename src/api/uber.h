@@ -97,6 +97,7 @@ inline constexpr struct AgentApi {
   Route heartbeat = route(kPost, "/x/heartbeat", kAdmin, kAdminister);
   Route swarm = route(kGet, "/x/swarm", kAdmin, kShow);
   Route registries{kGet, "/registries", kAgentRegistryPort, kMonitor, kShow, kUber};
+  Route unpack_work{kPost, "/unpack/work", kAgentRegistryPort, kAdmin, kAdminister, kUber};
 } kAgentApi;
 
 inline constexpr struct BetweenNodes {

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "http/forwarded.h"
 #include "http/url.h"
 #include "src/base/assert.h"
 
@@ -46,6 +47,7 @@ net::Task<void> send_on(http::Exchange& exchange, http::Client& client, ring::Ad
   }
   KR_CO_TRY(http::ClientResponse response, co_await client.send(std::move(request)));
   http::Headers headers = carried(response.headers);
+  if (headers.has(http::kUploadUrlHeader)) headers.set(http::kUploadUrlHeader, http::client_url(head, headers.first("Location")));
   KR_CO_CHECK(co_await exchange.start(response.status, std::move(headers), response.content_length));
   if (head.method != http::Method::kHead) {
     std::vector<char> buffer(64 * 1024);

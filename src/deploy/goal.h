@@ -35,6 +35,10 @@ inline bool is_early_release(std::string_view version) { return version.starts_w
 /// These reject the settings that 0.4.0 added.
 inline bool is_before_0_4(std::string_view version) { return is_early_release(version) || version.starts_with("0.3."); }
 
+inline bool is_before_0_6(std::string_view version) {
+  return is_before_0_4(version) || version.starts_with("0.4.") || version.starts_with("0.5.");
+}
+
 /// True for a release that this binary does not know.
 inline bool supports_cluster_version(std::string_view release, std::uint32_t cluster_version) {
   if (is_early_release(release)) return cluster_version <= 2;

@@ -120,6 +120,8 @@ class Renderer {
     return {};
   }
 
+  bool unpacks_images() const { return site_.flag("UNPACK_IMAGES") && !is_before_0_6(goal_.version); }
+
   /// What the cluster tells its agents and their installers.
   void add_agent_settings(json& node) const {
     node["registry"]["names"] = names_;
@@ -128,6 +130,7 @@ class Renderer {
     if (goal_.package.empty()) return;
     json& defaults = node["install"]["defaults"];
     defaults.push_back(fmt::format("CONFIGURE_RUNTIMES={}", site_.flag("CONFIGURE_RUNTIMES")));
+    if (unpacks_images()) defaults.push_back("UNPACK_IMAGES=true");
     for (const char* name :
          {"CACHE_SIZE", "CACHE_RESERVE", "AGENT_REGISTRY_PORT", "AGENT_PEER_PORT", "AGENT_SERVER_PORT"})
       if (!site_.text(name).empty()) defaults.push_back(fmt::format("{}={}", name, site_.text(name)));
@@ -234,6 +237,7 @@ class Renderer {
       for (const std::string& name : mirrors_)
         if (name != "*" || !is_before_0_4(goal_.version)) list += name.substr(name.rfind('/') + 1) + "\n";
     }
+    if (unpacks_images()) files["unpack-images"] = "The deployment has enabled kraken-unpack.service.\n";
     json learned;  // a running agent follows the ring
     learned["cluster"]["hosts"] = hosts_;
     KR_TRY(HostGoal goal, write_host("agent", host, settings, learned, std::move(files)));

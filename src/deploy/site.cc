@@ -68,6 +68,7 @@ std::map<std::string, Variable> known_variables() {
       {"VM_IP", {kHost}},
       {"VM_ID", {kText}},
       {"CONFIGURE_RUNTIMES", {kFlag, "true"}},
+      {"UNPACK_IMAGES", {kFlag}},
       {"MIRROR_REGISTRIES", {kMirrors}},
       {"PULL_SECRETS", {kFlag}},
       {"TRUSTED_PROXIES", {kText}},

@@ -6,8 +6,10 @@
 #include <ctime>
 
 #include "src/doctor/doctor.h"
+#include "src/doctor/unpacking.h"
 #include "src/runtime/changes.h"
 #include "src/runtime/selection.h"
+#include "src/runtime/snapshotters.h"
 
 namespace kraken::doctor {
 namespace {
@@ -24,16 +26,23 @@ Result<> check_containerd(const runtime::HostFiles& files, const std::string& ma
     findings.add(
         {found.registries.empty() ? Finding::Kind::kNote : Finding::Kind::kBad, "containerd", text, id, kConfigure});
   };
-  if (found.config_path.empty() && found.has_old_mirrors) {
+  KR_TRY(const runtime::PullMode mode, runtime::read_pull_mode(files, main_file, false));
+  KR_TRY(const auto bypasses, runtime::find_bypasses(files, mode, found.registries, port));
+  for (const std::string& reason : bypasses) findings.add({Finding::Kind::kNote, "containerd", reason, "D44"});
+  const auto add_good = [&](const std::string& remark) {
+    if (!bypasses.empty()) return;
     findings.add({Finding::Kind::kGood, "containerd",
-                  fmt::format("uses the agent for {}", fmt::join(found.registries, ", ")), "D44"});
+                  fmt::format("uses the agent for {}{}", fmt::join(found.registries, ", "), remark), "D44"});
+  };
+  if (found.config_path.empty() && found.has_old_mirrors) {
+    add_good("");
   } else if (found.config_path.empty()) {
     add("D40", main_file + " sets no config_path, so containerd may ignore all hosts.toml files");
   } else if (found.may_ignore_list && !files.written("containerd").empty()) {  // `configure` could not change that
-    findings.add(
-        {Finding::Kind::kNote, "containerd",
-         "version 2.1 and later ignore a config_path with several directories; set use_local_image_pull = true",
-         "D41"});
+    findings.add({Finding::Kind::kNote, "containerd",
+                  fmt::format("version 2.1 and later ignore a config_path with several directories; {}",
+                              mode.unpacks_in_parallel() ? "list only one" : "set use_local_image_pull = true"),
+                  "D41"});
   } else if (found.may_ignore_list) {
     add("D41", fmt::format("config_path = \"{}\" in {} lists several directories without use_local_image_pull, so "
                            "containerd 2.2 skips every mirror",
@@ -47,10 +56,7 @@ Result<> check_containerd(const runtime::HostFiles& files, const std::string& ma
                   found.without_resolve + " lacks the capability \"resolve\", so tag lookups bypass the agent; add it",
                   "D43"});
   } else {
-    findings.add({Finding::Kind::kGood, "containerd",
-                  fmt::format("uses the agent for {}; ctr needs --hosts-dir {}", fmt::join(found.registries, ", "),
-                              found.config_path),
-                  "D44"});
+    add_good("; ctr needs --hosts-dir " + found.config_path);
   }
   return {};
 }
@@ -91,8 +97,9 @@ void check_runtimes(Remote& remote, const std::filesystem::path& root, std::uint
   if (!files) return findings.skipped("runtime", files.error().detail);
   for (const runtime::Runtime& one : runtime::runtimes()) {
     if (std::ranges::none_of(one.signs, [&](const std::string& path) { return files->exists(path); })) continue;
-    if (const auto checked = check_mirror(*files, one, port, findings); !checked)
-      findings.skipped("runtime", checked.error().detail);
+    auto checked = check_mirror(*files, one, port, findings);
+    if (checked && one.name == "containerd") checked = check_unpacking(*files, root, one.main_file, findings);
+    if (!checked) findings.skipped("runtime", checked.error().detail);
   }
   if (const auto checked = check_drift(remote, *files, port, findings); !checked)
     findings.skipped("runtime", checked.error().detail);

@@ -4,6 +4,7 @@
 #include "src/base/printable.h"
 #include "src/net/parallel.h"
 #include "src/preheat/fetch.h"
+#include "src/registry/container_image.h"
 #include "src/registry/image_blobs.h"
 
 namespace kraken::preheat {
@@ -147,6 +148,7 @@ net::Task<> Coordinator::try_fetch(const Job& job, Run& run, const jobs::Run& ow
   KR_CO_TRY(const auto digest, Digest::parse(job.digest));
   const std::string platform = job.platform.empty() ? std::string(registry::kAllPlatforms) : job.platform;
   const auto permit = content::Permit::for_preheat(repository);
+  if (job.unpack) KR_CO_CHECK(co_await registry::check_container_image(deps_.images, permit, digest));
   KR_CO_TRY(auto missing, co_await registry::image_blobs(deps_.images, permit, digest, platform, job.include));
   run.nodes.emplace();
   for (const auto& [blob, bytes] : missing) run.nodes->total_bytes += bytes;

@@ -158,8 +158,11 @@ Work Fleet::exchange(Report report, const http::RequestHead& head) {
     Progress progress = std::move(report.jobs[job.id]);
     if (!job.include.empty() && !report.supports_include) {
       progress = {.finished = true, .error = "the agent does not support --include; upgrade it"};
+    } else if (job.unpack && !report.supports_unpack) {
+      progress = {.finished = true, .error = "the agent does not support --unpack; upgrade it"};
     } else if (!head.permits || head.permits(http::Verb::kPull, job.repository)) {
-      work.jobs.push_back({job.id, job.repository, job.digest, job.platform, job.summary.on_nodes, job.include});
+      work.jobs.push_back(
+          {job.id, job.repository, job.digest, job.platform, job.summary.on_nodes, job.include, job.unpack});
     } else {
       progress = {.finished = true, .error = "the agent has no pull permission on the repository"};
     }

@@ -11,7 +11,7 @@
 namespace kraken::preheat {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Job, id, image, repository, digest, platform, include, tag, by, warning,
-                                                created_ms, timeout_seconds, agent_count, summary)
+                                                created_ms, timeout_seconds, agent_count, summary, unpack)
 
 std::string to_setting(const Job& job) { return encode(job); }
 Result<Job> from_setting(std::string_view text, std::type_identity<Job> /*type*/) { return decode<Job>(text); }
@@ -107,10 +107,10 @@ net::Task<Job> Jobs::create(Job job, Targets agents) {
   for (const Job& other : *jobs) {
     const bool is_same_image = other.repository == job.repository && other.digest == job.digest &&
                                other.platform == job.platform && other.include == job.include;
-    if (other.id == job.id && !is_same_image)
+    if (other.id == job.id && (!is_same_image || other.unpack != job.unpack))
       co_return fail(Code::kInvalidArgument, "another job has the id {}", job.id);
-    if (other.id == job.id ||
-        (job.id.empty() && is_same_image && other.tag == job.tag && other.agents && *other.agents == agents))
+    if (other.id == job.id || (job.id.empty() && is_same_image && other.tag == job.tag && other.unpack == job.unpack &&
+                               other.agents && *other.agents == agents))
       co_return other;
   }
   Shares active(kActiveMax);

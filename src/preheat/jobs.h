@@ -13,6 +13,8 @@
 namespace kraken::preheat {
 
 inline constexpr std::uint32_t kClusterVersion = 3;
+/// An earlier leader would drop the flag from a job, and report success after the download.
+inline constexpr std::uint32_t kUnpackClusterVersion = 6;
 
 using jobs::State;
 
@@ -41,6 +43,7 @@ struct Job {
   std::string platform;
   std::vector<std::string> include;  // file patterns
   std::string tag;                   // of a notification; imported after the blobs
+  bool unpack = false;
   std::string by;
   std::string warning;
   std::int64_t created_ms = 0;  // Unix time

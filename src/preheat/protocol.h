@@ -27,8 +27,9 @@ struct Report {
   std::string address;
   std::map<std::string, Progress> jobs;  // by id
   bool supports_include = false;
+  bool supports_unpack = false;
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Report, name, address, jobs, supports_include)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Report, name, address, jobs, supports_include, supports_unpack)
 
 struct Assignment {
   std::string id;
@@ -37,8 +38,9 @@ struct Assignment {
   std::string platform;  // empty: the agent's own
   bool ready = false;    // the nodes have the image
   std::vector<std::string> include = {};
+  bool unpack = false;  // it is finished only when the host's runtime has the image
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Assignment, id, repository, digest, platform, ready, include)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Assignment, id, repository, digest, platform, ready, include, unpack)
 
 struct Work {
   std::vector<Assignment> jobs;  // oldest first

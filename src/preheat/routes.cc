@@ -14,6 +14,7 @@
 #include "src/core/json_shape.h"
 #include "src/net/deadline.h"
 #include "src/preheat/coordinator.h"
+#include "src/registry/container_image.h"
 #include "src/registry/image_blobs.h"
 
 namespace kraken::preheat {
@@ -65,7 +66,8 @@ api::PreheatJob describe(const Job& job) {
           .done_bytes = summary.done_bytes,
           .total_bytes = summary.total_bytes == 0 ? std::nullopt : std::optional(summary.total_bytes),
           .failures = summary.failures,
-          .warning = api::unless_empty(job.warning)};
+          .warning = api::unless_empty(job.warning),
+          .unpack = job.unpack};
 }
 
 /// A digest is not looked up here, so that a notification never waits for its sender's registry.
@@ -82,9 +84,22 @@ net::Task<Digest> resolve(const Deps& deps, Repository repository, std::string s
   co_return manifest.digest;
 }
 
-/// An empty `id` is generated. Only notifications have a `tag` besides a digest.
-net::Task<Job> start_job(Service& service, const RequestHead& head, api::PreheatRequest request, std::string id = {},
-                         std::string tag = {}) {
+Result<> check_unpack(const Deps& deps, const api::PreheatRequest& request) {
+  if (!request.unpack) return {};
+  if (request.agents.empty()) return fail(Code::kInvalidArgument, "--unpack needs --agents, because nodes run nothing");
+  if (!request.include.empty())
+    return fail(Code::kInvalidArgument, "--unpack needs the whole image, so it cannot be used with --include");
+  return deps.metadata.require_version(kUnpackClusterVersion, "preheat --unpack");
+}
+
+/// Of a notification.
+struct PushEvent {
+  std::string id;  // empty: one is generated
+  std::string tag;
+};
+
+net::Task<Job> start_job(Service& service, const RequestHead& head, api::PreheatRequest request,
+                         std::optional<PushEvent> event = std::nullopt) {
   KR_CO_CHECK(service.deps.metadata.require_version(kClusterVersion, "preheat"));
   KR_CO_TRY(const auto repository, Repository::parse(request.image.substr(0, request.image.find_first_of(":@"))));
   const std::string reference =
@@ -101,6 +116,7 @@ net::Task<Job> start_job(Service& service, const RequestHead& head, api::Preheat
   if (encode(request.include).size() > kIncludeBytesMax || std::ranges::any_of(request.include, &std::string::empty))
     co_return fail(Code::kInvalidArgument, "file patterns must not be empty, or exceed {} bytes in total",
                    kIncludeBytesMax);
+  KR_CO_CHECK(check_unpack(service.deps, request));
   const std::string& platform = request.platform;
   if (!is_word(platform, "/._") || !(platform.empty() || platform == registry::kAllPlatforms || platform.contains('/')))
     co_return fail(Code::kInvalidArgument, "invalid platform: expected OS/ARCH[/VARIANT] or all");
@@ -109,18 +125,22 @@ net::Task<Job> start_job(Service& service, const RequestHead& head, api::Preheat
   Job job;
   KR_CO_TRY(const Digest digest,
             co_await resolve(service.deps, repository, request.image.substr(repository.str().size()), job.warning));
-  KR_CO_CHECK(service.deps.images.store->check(content::Permit::for_preheat(repository), digest));
+  const auto permit = content::Permit::for_preheat(repository);
+  KR_CO_CHECK(service.deps.images.store->check(permit, digest));
+  if (request.unpack && !event)  // the coordinator checks a notification's image
+    KR_CO_CHECK(co_await registry::check_container_image(service.deps.images, permit, digest));
   KR_CO_TRY(auto selection, co_await service.fleet->select(std::move(request.agents)));
   if (head.audit) head.audit->note("image", request.image);
 
-  job.id = std::move(id);
+  if (event) job.id = event->id;
   job.image = request.image;
   job.repository = repository.str();
   job.digest = digest.str();
   job.platform = platform;
   job.by = http::actor_of(head);
   job.include = std::move(request.include);
-  if (TagName::parse(tag)) job.tag = tag;
+  if (event && TagName::parse(event->tag)) job.tag = event->tag;
+  job.unpack = request.unpack;
   job.warning += (job.warning.empty() || selection.warning.empty() ? "" : "; ") + selection.warning;
   job.timeout_seconds = request.timeout_seconds;
   co_return co_await service.jobs->create(std::move(job), std::move(selection.agents));
@@ -183,7 +203,7 @@ std::string member_text(const json& object, std::string_view key) {
 }
 
 /// Distribution repeats a refused notification forever, so an event that can never succeed is logged and skipped.
-net::Task<> take_notification(Service& service, Exchange& exchange) {
+net::Task<> take_notification(bool unpacks, Service& service, Exchange& exchange) {
   const RequestHead& head = exchange.request();
   if (head.headers.has("Origin")) co_return fail(Code::kDenied, "browsers may not send notifications");
   KR_CO_TRY(const std::string body, co_await read_json(exchange));
@@ -199,9 +219,10 @@ net::Task<> take_notification(Service& service, Exchange& exchange) {
     if (member_text(event, "action") != "push" || !Manifest::known(member_text(target, "mediaType"))) continue;
     const std::string id = member_text(event, "id");
     const api::PreheatRequest request{.image = member_text(target, "repository") + "@" + member_text(target, "digest"),
-                                      .agents = agents};
-    const auto job =
-        co_await start_job(service, head, request, is_word(id, "-_") ? id : "", member_text(target, "tag"));
+                                      .agents = agents,
+                                      .unpack = unpacks};
+    const PushEvent push{is_word(id, "-_") ? id : "", member_text(target, "tag")};
+    const auto job = co_await start_job(service, head, request, push);
     if (job) continue;
     if (job.error().code != Code::kInvalidArgument && job.error().refused != Refused::kObject &&
         service.deps.metadata.knows(kClusterVersion))
@@ -264,9 +285,11 @@ void add_routes(http::Router& router, Service& service) {
   serve(api::kPreheat.start, put_job);
   serve(api::kPreheat.get, get_job);
   serve(api::kPreheat.cancel, cancel_job);
-  serve(api::kPreheat.notify, take_notification);
-  serve(api::kPreheat.notify_agents, take_notification);
-  serve(api::kPreheat.health, [](Service&, Exchange& exchange) { return exchange.reply(200); });
+  serve(api::kPreheat.notify, std::bind_front(take_notification, false));
+  serve(api::kPreheat.notify_agents, std::bind_front(take_notification, false));
+  serve(api::kPreheat.notify_unpack, std::bind_front(take_notification, true));
+  for (const api::Route& route : {api::kPreheat.health, api::kPreheat.unpack_health})
+    serve(route, [](Service&, Exchange& exchange) { return exchange.reply(200); });
   serve(api::kPreheat.node_agents, [](Service& own) { return RawJson{own.fleet->local_agents()}; });
   serve(api::kPreheat.node_progress,
         [](Service& own, api::ById job) { return RawJson{own.fleet->local_progress(job.id)}; });

@@ -7,6 +7,7 @@
 #include "src/base/rng.h"
 #include "src/content/sender.h"
 #include "src/registry/endpoint.h"
+#include "src/registry/ollama.h"
 
 namespace kraken::registry {
 
@@ -19,6 +20,7 @@ http::Headers blob_headers(const http::Exchange& exchange, const Digest& digest)
   headers.add("Cache-Control", "max-age=31536000");  // stock's; the content of a digest never changes
   headers.add("Docker-Content-Digest", name_asked(exchange, digest));
   headers.add("Etag", "\"" + digest.str() + "\"");
+  if (is_ollama(exchange.request())) headers.add("Location", exchange.request().target);
   return headers;
 }
 

@@ -11,6 +11,10 @@ constexpr std::string_view kPortSeparator = "__";
 
 bool has_mirror_path(std::string_view name) { return name.starts_with(kMirrorPath) || name.starts_with(kDigestsPath); }
 
+std::string_view named_host(const http::Operation& request) {
+  return request.registry.empty() ? request.headers.first(kRegistryHeader) : std::string_view(request.registry);
+}
+
 bool is_for_docker_hub(const http::Operation& request) {
   return request.headers.first("Host").starts_with(kDockerHubMirrorHost);
 }
@@ -25,12 +29,12 @@ std::string mirror_path(std::string host, bool resolves_tags) {
 
 bool names_registry(const http::Operation& request) {
   return request.route.api == http::Api::kOci && request.is_read() && !request.repository.empty() &&
-         (!request.registry.empty() || has_mirror_path(request.repository) || is_for_docker_hub(request));
+         (!named_host(request).empty() || has_mirror_path(request.repository) || is_for_docker_hub(request));
 }
 
 net::Task<std::optional<Repository>> resolve_mirror(Mirrors& mirrors, const http::Operation& request) {
   std::string name = request.repository;
-  std::string host = request.registry;
+  std::string host(named_host(request));
   const bool is_upstream_only =
       has_mirror_path(name) || is_for_docker_hub(request) || request.headers.has(kUpstreamOnlyHeader);
   if (name.starts_with(kDigestsPath) && !request.object.contains(':'))

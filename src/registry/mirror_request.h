@@ -12,6 +12,8 @@ namespace kraken::registry {
 
 /// With containerd's `?ns=`: only that upstream may answer, never the cluster's own repository of the same name.
 inline constexpr const char* kUpstreamOnlyHeader = "Kraken-Upstream-Only";
+/// Instead of `?ns=`, for stargz-snapshotter. The client's credentials are then not those of that registry.
+inline constexpr const char* kRegistryHeader = "Kraken-Registry";
 /// Docker sends no `?ns=`, and allows no path or header for a mirror. This spelling of 127.0.0.1 stands for Docker Hub.
 inline constexpr std::string_view kDockerHubMirrorHost = "[::ffff:127.0.0.1]";
 

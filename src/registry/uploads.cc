@@ -1,6 +1,8 @@
 #include <charconv>
 
+#include "http/forwarded.h"
 #include "src/registry/endpoint.h"
+#include "src/registry/ollama.h"
 
 namespace kraken::registry {
 
@@ -12,9 +14,10 @@ std::string upload_location(const Repository& repository, const UploadId& id) {
 
 /// Where a session stands: 202 after bytes came, 204 to who asks, 416 to who sends the wrong ones. The Range of an
 /// empty session is "0-0", as stock's.
-http::Headers upload_headers(const Repository& repository, const UploadId& id, std::uint64_t bytes) {
+http::Headers upload_headers(const http::RequestHead& request, const Repository& repository, const UploadId& id, std::uint64_t bytes) {
   auto headers = base_headers();
   headers.add("Location", upload_location(repository, id));
+  if (is_ollama(request)) headers.add(http::kUploadUrlHeader, http::client_url(request, upload_location(repository, id)));
   headers.add("Docker-Upload-Uuid", id.str());
   headers.add("Range", "0-" + std::to_string(bytes == 0 ? 0 : bytes - 1));
   return headers;
@@ -73,13 +76,14 @@ http::Answer upload_unknown(const std::string& id) {
 
 /// A request on a session failed: the client begins again where the session is gone, and goes on from where it stands after a
 /// chunk out of order.
-net::Task<http::Answer> refused_upload(BlobWriter& writer, Repository repository, UploadId id, Error error) {
+net::Task<http::Answer> refused_upload(const http::RequestHead& request, BlobWriter& writer, Repository repository, UploadId id, Error error) {
   if (error.code == Code::kNotFound) co_return upload_unknown(id.str());
   auto answer = answer_of(error, kUploadErrors);
   if (error.code != Code::kRangeNotSatisfiable) co_return answer;
   const auto bytes = co_await writer.status(repository, id);
   if (bytes) {
-    for (const auto& line : upload_headers(repository, id, *bytes).all()) answer.headers.set(line.name, line.value);
+    const auto headers = upload_headers(request, repository, id, *bytes);
+    for (const auto& line : headers.all()) answer.headers.set(line.name, line.value);
   }
   co_return answer;
 }
@@ -141,7 +145,7 @@ net::Task<> Handlers::start_upload(http::Exchange& exchange, Repository reposito
   auto starting = algorithm == "sha512" ? interfaces_.writer->start_sha512(repository, exchange.request().subject.name) : interfaces_.writer->start(repository, exchange.request().subject.name);
   const auto id = co_await std::move(starting);
   if (!id) co_return co_await not_started(exchange, id.error());
-  co_return co_await exchange.reply(202, upload_headers(repository, *id, 0), "");
+  co_return co_await exchange.reply(202, upload_headers(exchange.request(), repository, *id, 0), "");
 }
 
 net::Task<> Handlers::push_in_one(http::Exchange& exchange, Repository repository, DigestName digest) {
@@ -195,8 +199,8 @@ net::Task<> Handlers::patch_upload(http::Exchange& exchange, Repository reposito
   auto body = body_of(exchange);
   const auto bytes =
       co_await interfaces_.writer->append(repository, id, chunk->offset, chunk->length, std::move(body));
-  if (bytes) co_return co_await exchange.reply(202, upload_headers(repository, id, *bytes), "");
-  KR_CO_TRY(auto answer, co_await refused_upload(*interfaces_.writer, repository, id, bytes.error()));
+  if (bytes) co_return co_await exchange.reply(202, upload_headers(exchange.request(), repository, id, *bytes), "");
+  KR_CO_TRY(auto answer, co_await refused_upload(exchange.request(), *interfaces_.writer, repository, id, bytes.error()));
   co_return co_await send(exchange, std::move(answer));
 }
 
@@ -221,7 +225,7 @@ net::Task<> Handlers::put_upload(http::Exchange& exchange, Repository repository
   }
   if (done) done = co_await interfaces_.writer->finish(repository, id, *digest);
   if (done) co_return co_await exchange.reply(201, created_headers(repository, *digest), "");
-  KR_CO_TRY(auto answer, co_await refused_upload(*interfaces_.writer, repository, id, done.error()));
+  KR_CO_TRY(auto answer, co_await refused_upload(exchange.request(), *interfaces_.writer, repository, id, done.error()));
   co_return co_await send(exchange, std::move(answer));
 }
 
@@ -229,8 +233,8 @@ net::Task<> Handlers::get_upload(http::Exchange& exchange, Repository repository
   KR_CO_TRY(const bool answered, co_await answered_elsewhere(exchange, id));
   if (answered) co_return Result<>{};
   const auto bytes = co_await interfaces_.writer->status(repository, id);
-  if (bytes) co_return co_await exchange.reply(204, upload_headers(repository, id, *bytes), "");
-  KR_CO_TRY(auto answer, co_await refused_upload(*interfaces_.writer, repository, id, bytes.error()));
+  if (bytes) co_return co_await exchange.reply(204, upload_headers(exchange.request(), repository, id, *bytes), "");
+  KR_CO_TRY(auto answer, co_await refused_upload(exchange.request(), *interfaces_.writer, repository, id, bytes.error()));
   co_return co_await send(exchange, std::move(answer));
 }
 
@@ -239,7 +243,7 @@ net::Task<> Handlers::delete_upload(http::Exchange& exchange, Repository reposit
   if (answered) co_return Result<>{};
   const auto cancelled = co_await interfaces_.writer->cancel(repository, id);
   if (cancelled) co_return co_await exchange.reply(204, base_headers(), "");
-  KR_CO_TRY(auto answer, co_await refused_upload(*interfaces_.writer, repository, id, cancelled.error()));
+  KR_CO_TRY(auto answer, co_await refused_upload(exchange.request(), *interfaces_.writer, repository, id, cancelled.error()));
   co_return co_await send(exchange, std::move(answer));
 }
 

@@ -2,7 +2,13 @@
 
 #include <algorithm>
 
+#include "src/runtime/snapshotters.h"
+
 namespace kraken::tools::runtime {
+
+bool needs_activation(const std::string& path) {
+  return !path.ends_with("/hosts.toml") && !snapshotter_activation(path);
+}
 
 Result<Changes> plan_changes(const HostFiles& files, const std::vector<std::string>& names, const Mirror* mirror) {
   Changes changes;

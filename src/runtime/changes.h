@@ -13,8 +13,8 @@ struct FileChange {
   bool restores;
 };
 
-/// containerd reads hosts.toml files at every pull.
-inline bool needs_activation(const std::string& path) { return !path.ends_with("/hosts.toml"); }
+/// Whether the runtime itself must restart. containerd reads hosts.toml files at every pull.
+bool needs_activation(const std::string& path);
 
 struct Changes {
   std::vector<FileChange> files;

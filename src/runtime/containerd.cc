@@ -1,83 +1,17 @@
 // containerd's config.toml: either config_path, or the older inline mirrors. containerd rejects both at once.
 
-#include <fnmatch.h>
-
 #include <algorithm>
 #include <sstream>
 
 #include "config/registry_name.h"
 #include "src/runtime/hosts_directories.h"
-#include "src/runtime/toml_text.h"
+#include "src/runtime/snapshotters.h"
 
 namespace kraken::tools::runtime {
 namespace {
 
 constexpr const char* kHostsDirectory = "/etc/containerd/certs.d";
 constexpr const char* kDockerCertificates = "/etc/docker/certs.d";
-constexpr const char* kImagesPlugin = "io.containerd.cri.v1.images";
-constexpr const char* kCriPlugin = "io.containerd.grpc.v1.cri";
-constexpr std::size_t kImportsMax = 1000;
-
-struct ContainerdFile {
-  std::string path;
-  std::string text;
-  toml::table settings;  // before any edit
-  std::string plugin;
-
-  auto section() const { return settings["plugins"][plugin]; }
-  auto registry() const { return section()["registry"]; }
-  std::string config_path() const { return registry()["config_path"].value_or(""); }
-
-  bool is_inline() const {
-    if (const toml::table* configs = registry()["configs"].as_table())
-      for (const auto& [host, entry] : *configs)
-        if (entry.at_path("tls")) return true;
-    return registry()["mirrors"].is_table() && !registry()["mirrors"].as_table()->empty();
-  }
-
-  /// Whether containerd 2.1 and later pull without the transfer service.
-  bool pulls_locally() const {
-    const auto images = settings["plugins"][kImagesPlugin];
-    return images["use_local_image_pull"].value_or(false) || images["discard_unpacked_layers"].value_or(false);
-  }
-};
-
-std::vector<std::string> expand_glob(const HostFiles& files, const std::filesystem::path& pattern) {
-  if (!pattern.string().contains('*')) return {pattern};
-  std::vector<std::string> matches;
-  for (const std::string& directory : expand_glob(files, pattern.parent_path()))
-    for (const std::string& entry : files.list(directory, ""))
-      if (::fnmatch(pattern.c_str(), entry.c_str(), FNM_PATHNAME) == 0) matches.push_back(entry);
-  return matches;
-}
-
-/// The main file and its imports, in the order in which they override each other.
-Result<std::vector<ContainerdFile>> read_with_imports(const HostFiles& files, const std::string& main_file,
-                                                      bool is_for_edit) {
-  std::vector<ContainerdFile> all;
-  for (std::vector<std::string> paths{main_file}; all.size() < paths.size();) {
-    ContainerdFile file;
-    file.path = paths[all.size()];
-    KR_TRY(const Content current, files.read(file.path));
-    if (!all.empty() && (!current || all.size() > kImportsMax))
-      return fail(Code::kConflict, "cannot read {}, which {} imports", file.path, main_file);
-    KR_TRY(file.text, is_for_edit ? files.text_to_edit(file.path) : current.value_or(""));
-    KR_TRY(file.settings, parse_toml(file.path, file.text));
-    if (file.settings.empty()) file.text += "\nversion = 2\n";  // read by 1.x and 2.x
-    const int version = file.settings["version"].value_or(file.settings.empty() ? 2 : 1);
-    file.plugin = version >= 3 ? kImagesPlugin : version == 2 ? kCriPlugin : "cri";
-    for (const char* plugin : {kCriPlugin, kImagesPlugin})
-      if (!all.empty() && version == 1 && !file.section() && file.settings["plugins"][plugin]) file.plugin = plugin;
-    auto imports = strings_of(std::as_const(file.settings)["imports"]);
-    if (all.empty() && version >= 3 && !file.settings["imports"]) imports = {"conf.d/*.toml"};  // the default since 2.2
-    for (const std::string& pattern : imports)
-      for (const std::string& path :
-           expand_glob(files, (std::filesystem::path(file.path).parent_path() / pattern).lexically_normal()))
-        if (std::ranges::count(paths, path) == 0) paths.push_back(path);
-    all.push_back(std::move(file));
-  }
-  return all;
-}
 
 /// In containerd 1.x an import replaces a plugin's whole section, and in 2.x it is merged. Either way the last one
 /// wins.
@@ -118,8 +52,32 @@ Result<> extend_inline_mirrors(ContainerdFile& file, const Mirror& mirror) {
   return {};
 }
 
+Result<> set_config_path(ContainerdFile& file, const std::string& config_path) {
+  return set_toml(file.path, file.text, {"plugins", file.plugin, "registry"}, "config_path",
+                  nlohmann::json(config_path).dump());
+}
+
+/// The transfer service of containerd 2.1 and later takes a list of directories for one name. Either it is turned off
+/// or, if it unpacks in parallel, the first directory stands in for all.
+Result<> handle_several_roots(const HostFiles& files, ContainerdFile& file, const std::vector<std::string>& roots,
+                              const PullMode& mode, const Mirror& mirror, Edits& edits) {
+  KR_TRY(const std::string dormant, find_site_mirror(files, roots, mirror));
+  const auto current = find_registry_settings(files, file.path, false);
+  if (!dormant.empty() && !(current && (current->pulls_locally() || current->config_path() == roots.front()))) {
+    edits.notes.push_back(
+        fmt::format("version 2.1 and later ignore the agent and {} until you set {}", dormant,
+                    mode.unpacks_in_parallel() ? "config_path to one directory" : "use_local_image_pull = true"));
+    return {};
+  }
+  if (!mode.unpacks_in_parallel())
+    return set_toml(file.path, file.text, {"plugins", kImagesPlugin}, "use_local_image_pull", "true");
+  KR_CHECK(set_config_path(file, roots.front()));
+  return gather_in_first_root(files, roots, edits);
+}
+
 /// A setting that makes containerd read the agent's files would also activate any others that it has ignored so far.
-Result<> use_hosts_files(const HostFiles& files, ContainerdFile& file, const Mirror& mirror, Edits& edits) {
+Result<> use_hosts_files(const HostFiles& files, ContainerdFile& file, const PullMode& mode, const Mirror& mirror,
+                         Edits& edits) {
   std::string config_path = file.config_path();
   if (config_path.empty()) {  // containerd 2 then reads both directories
     config_path = files.list(kDockerCertificates, "").empty()
@@ -132,24 +90,16 @@ Result<> use_hosts_files(const HostFiles& files, ContainerdFile& file, const Mir
                   "{} sets no config_path, and setting it could activate the mirror in {}; set config_path = \"{}\" "
                   "yourself, or delete that file",
                   file.path, dormant, config_path);
-    KR_CHECK(set_toml(file.path, file.text, {"plugins", file.plugin, "registry"}, "config_path",
-                      nlohmann::json(config_path).dump()));
+    KR_CHECK(set_config_path(file, config_path));
   }
   const auto roots = split_roots(config_path);
   if (roots.empty() || !std::ranges::all_of(roots, [](const std::string& root) { return root.starts_with('/'); }))
     return fail(Code::kConflict, "{}: config_path must be an absolute path", file.path);
-  if (config_path.contains(':') && !file.pulls_locally()) {
-    KR_TRY(const std::string dormant, find_site_mirror(files, roots, mirror));
-    const auto current = find_registry_settings(files, file.path, false);
-    if (dormant.empty() || (current && (current->pulls_locally() || current->config_path() == roots.front()))) {
-      KR_CHECK(set_toml(file.path, file.text, {"plugins", kImagesPlugin}, "use_local_image_pull", "true"));
-    } else {
-      edits.notes.push_back(fmt::format(
-          "version 2.1 and later ignore the agent and {} until you set use_local_image_pull = true", dormant));
-    }
-  }
+  KR_CHECK(edit_hosts(files, roots, mirror, edits));
+  if (config_path.contains(':') && !file.pulls_locally())
+    KR_CHECK(handle_several_roots(files, file, roots, mode, mirror, edits));
   edits.notes.push_back(fmt::format("ctr uses mirrors only with --hosts-dir {}", roots.front()));
-  return edit_hosts(files, roots, mirror, edits);
+  return {};
 }
 
 }  // namespace
@@ -161,8 +111,11 @@ Result<Edits> edit_containerd(const HostFiles& files, const std::string& main_fi
         Code::kConflict,
         "{} has config_path and also registry.mirrors or registry.configs.*.tls, which containerd rejects; remove one",
         file.path);
+  KR_TRY(const PullMode mode, read_pull_mode(files, main_file, true));
   Edits edits;
-  KR_CHECK(file.is_inline() ? extend_inline_mirrors(file, mirror) : use_hosts_files(files, file, mirror, edits));
+  KR_CHECK(file.is_inline() ? extend_inline_mirrors(file, mirror) : use_hosts_files(files, file, mode, mirror, edits));
+  KR_CHECK(edit_snapshotters(files, mode, mirror, edits));
+  if (!mode.slowdown().empty()) edits.notes.push_back(mode.slowdown());
   edits.files[file.path] = file.text;
   return edits;
 }

@@ -80,6 +80,12 @@ bool HostFiles::is_site_directory(const std::string& path) const {
          });
 }
 
+bool HostFiles::is_read_only(const std::string& path) const {
+  fs::path nearest = path;
+  while (nearest != "/" && !exists(nearest)) nearest = nearest.parent_path();
+  return ::access(locate(nearest).c_str(), W_OK) != 0 && errno == EROFS;
+}
+
 bool HostFiles::is_newer(const std::string& path, const std::string& than) const {
   std::error_code ec;  // a missing file is the oldest
   return fs::last_write_time(locate(path), ec) > fs::last_write_time(locate(than), ec);

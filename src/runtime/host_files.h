@@ -33,6 +33,8 @@ class HostFiles {
   Result<std::string> text_to_edit(const std::string& path) const;
   /// Whether the directory would exist without the files written here.
   bool is_site_directory(const std::string& path) const;
+  /// Whether the file is, or would be created, on a read-only file system.
+  bool is_read_only(const std::string& path) const;
   bool is_newer(const std::string& path, const std::string& than) const;
 
   /// A document of the caller's, kept beside the journal. None deletes it.

@@ -133,6 +133,17 @@ Result<> edit_hosts(const HostFiles& files, const std::vector<std::string>& root
   return {};
 }
 
+Result<> gather_in_first_root(const HostFiles& files, const std::vector<std::string>& roots, Edits& edits) {
+  for (const std::string& directory : site_directories(files, roots)) {
+    const std::string registry = registry_of(directory);
+    const std::string source = directory_in_effect(files, roots, registry);
+    const std::string path = roots.front() + "/" + registry + kHostsFile;
+    if (fs::path(source).parent_path() == roots.front() || edits.files.contains(path)) continue;
+    KR_TRY(edits.files[path], settings_in(files, source, true));
+  }
+  return {};
+}
+
 Result<std::string> find_site_mirror(const HostFiles& files, const std::vector<std::string>& roots,
                                      const Mirror& mirror) {
   for (const std::string& directory : site_directories(files, roots)) {

@@ -1,8 +1,43 @@
 #include "src/runtime/toml_text.h"
 
+#include <span>
 #include <sstream>
 
 namespace kraken::tools::runtime {
+namespace {
+
+std::string header_of(const std::vector<std::string>& keys) {
+  std::vector<std::string> quoted;
+  quoted.reserve(keys.size());
+  for (const std::string& key : keys)
+    quoted.push_back(key.find_first_of(".:*") == std::string::npos ? key : '"' + key + '"');
+  return fmt::to_string(fmt::join(quoted, "."));
+}
+
+/// Creates those that are missing.
+Result<toml::table*> table_at(const std::string& path, toml::table& document, std::span<const std::string> keys) {
+  toml::table* table = &document;
+  for (const std::string& key : keys) {
+    table = table->insert(key, toml::table{}).first->second.as_table();
+    if (table == nullptr) return fail(Code::kInvalidArgument, "{}: {} is not a table", path, key);
+  }
+  return table;
+}
+
+/// Sets `text` to the first candidate that means `wanted`, or else to `wanted` written out.
+bool choose_text(std::string& text, std::vector<std::string> candidates, const toml::table& wanted) {
+  std::ostringstream rewritten;
+  rewritten << wanted << '\n';
+  candidates.push_back(rewritten.str());
+  for (const std::string& candidate : candidates) {
+    if (const auto parsed = parse_toml("", candidate); !parsed || *parsed != wanted) continue;
+    text = candidate;
+    return true;
+  }
+  return false;
+}
+
+}  // namespace
 
 Result<toml::table> parse_toml(const std::string& path, const std::string& text) {
   try {
@@ -32,14 +67,8 @@ Result<> set_toml(const std::string& path, std::string& text, const std::vector<
   const std::string line = fmt::format("  {} = {}\n", key, value);
   KR_TRY(const toml::table assignment, parse_toml(path, line));
   KR_TRY(toml::table wanted, parse_toml(path, text));
-  toml::table* parent = &wanted;
-  std::vector<std::string> header;
-  for (const std::string& name : table) {
-    header.push_back(name.find_first_of(".:*") == std::string::npos ? name : '"' + name + '"');
-    parent = parent->insert(name, toml::table{}).first->second.as_table();
-    if (parent == nullptr) return fail(Code::kInvalidArgument, "{}: {} is not a table", path, name);
-  }
-  std::vector<std::string> candidates{fmt::format("{}\n[{}]\n{}", text, fmt::join(header, "."), line)};
+  KR_TRY(toml::table* const parent, table_at(path, wanted, table));
+  std::vector<std::string> candidates{fmt::format("{}\n[{}]\n{}", text, header_of(table), line)};
   if (const toml::node* old = parent->get(key)) {
     candidates = {text, text.substr(0, offset_of(text, old->source().begin)) + value +
                             text.substr(offset_of(text, old->source().end))};
@@ -48,15 +77,25 @@ Result<> set_toml(const std::string& path, std::string& text, const std::vector<
     inserted.insert(offset_of(inserted, {parent->source().begin.line + 1, 1}), line);
   }
   parent->insert_or_assign(key, *assignment.get(key));
-  std::ostringstream rewritten;
-  rewritten << wanted << '\n';
-  candidates.push_back(rewritten.str());
-  for (const std::string& candidate : candidates) {
-    if (const auto parsed = parse_toml(path, candidate); !parsed || *parsed != wanted) continue;
-    text = candidate;
-    return {};
-  }
+  if (choose_text(text, std::move(candidates), wanted)) return {};
   return fail(Code::kConflict, "cannot edit {}; set {} = {} in [{}]", path, key, value, fmt::join(table, "."));
+}
+
+Result<> prepend_toml(const std::string& path, std::string& text, const std::vector<std::string>& array,
+                      const std::string& lines) {
+  KR_TRY(const toml::table entry, parse_toml(path, lines));
+  KR_TRY(toml::table wanted, parse_toml(path, text));
+  KR_TRY(toml::table* const parent, table_at(path, wanted, std::span(array).first(array.size() - 1)));
+  toml::array* const entries = parent->insert(array.back(), toml::array{}).first->second.as_array();
+  if (entries == nullptr) return fail(Code::kInvalidArgument, "{}: {} is not an array", path, header_of(array));
+  if (!entries->empty() && entries->front().is_table() && *entries->front().as_table() == entry) return {};
+  const std::string table = fmt::format("[[{}]]\n{}", header_of(array), lines);
+  std::string inserted = text + "\n" + table;
+  if (!entries->empty())
+    inserted = std::string(text).insert(offset_of(text, {entries->front().source().begin.line, 1}), table + "\n");
+  entries->insert(entries->cbegin(), entry);
+  if (choose_text(text, {inserted}, wanted)) return {};
+  return fail(Code::kConflict, "cannot edit {}; write {} as [[tables]]", path, header_of(array));
 }
 
 }  // namespace kraken::tools::runtime

@@ -21,4 +21,9 @@ std::vector<std::string> strings_of(toml::node_view<const toml::node> array);
 Result<> set_toml(const std::string& path, std::string& text, const std::vector<std::string>& table,
                   const std::string& key, const std::string& value);
 
+/// Makes the table with these `lines` the first of the array with those keys, unless it is already. Comments are kept
+/// as by set_toml.
+Result<> prepend_toml(const std::string& path, std::string& text, const std::vector<std::string>& array,
+                      const std::string& lines);
+
 }  // namespace kraken::tools::runtime

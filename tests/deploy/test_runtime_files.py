@@ -202,3 +202,59 @@ def test_a_runtime_is_restarted_on_request(host):
                 assert runtime.wait(60) == -signal.SIGTERM and "config_path" in host.read(CONFIG)
             finally:
                 command.terminate()
+
+
+PARALLEL = '[plugins."io.containerd.transfer.v1.local"]\nmax_concurrent_unpacks = 4\n'
+STARGZ, SOCI = "etc/containerd-stargz-grpc/config.toml", "etc/soci-snapshotter-grpc/config.toml"
+
+
+def with_snapshotters(used, *others):
+    proxies = "".join(f'[proxy_plugins.{name}]\ntype = "snapshot"\naddress = "/run/{name}.sock"\n' for name in (used, *others))
+    return f'{WITH_PATH}[plugins."{V2}".containerd]\nsnapshotter = "{used}"\n{proxies}'
+
+
+def test_snapshotters_get_their_own_mirrors(host):
+    host.write(CONFIG, with_snapshotters("stargz", "soci", "nydus"))
+    host.write(STARGZ, '# comment\n[[resolver.host."docker.io".mirrors]]\nhost = "old"\n')
+    before = host.snapshot()
+    output = host.run("configure --yes --registry docker.io kraken.test")
+    assert "restart containerd-stargz-grpc" in output and "restart containerd`" not in output and "nydus" not in output
+    host.run("check")
+
+    stargz, soci = (tomllib.loads(host.read(path)) for path in (STARGZ, SOCI))
+    own = {"host": host.agent, "insecure": True}
+    upstream = own | {"header": {"Kraken-Registry": "docker.io", "Kraken-Upstream-Only": "true"}}
+    assert stargz["resolver"]["host"] == {"docker.io": {"mirrors": [upstream, {"host": "old"}]}, "kraken.test": {"mirrors": [own]}}
+    assert stargz["blob"]["max_retries"] > 5 and "# comment" in host.read(STARGZ)
+    assert [entry["mirrors"] for entry in soci["resolver"]["host"].values()] == [[{"host": f"http://{host.agent}{path}"}] for path in ("/v2/kraken--mirror/docker.io", "")]
+    host.run("remove --yes")
+    assert host.snapshot() == before
+
+
+@pytest.mark.parametrize(
+    ("config", "note"),
+    [
+        pytest.param(with_snapshotters("soci"), "ignores all mirrors in its parallel pull mode", id="soci"),
+        pytest.param(with_snapshotters("gcfs"), "the snapshotter gcfs streams bypass the agent", id="gcfs"),
+        pytest.param(f'{WITH_PATH}{PARALLEL}[plugins."{V3}"]\ndiscard_unpacked_layers = true\n', "one at a time, because discard_unpacked_layers", id="serial"),
+    ],
+)
+def test_a_bypass_or_slowdown_that_remains_is_named(host, config, note):
+    host.write(CONFIG, config)
+    host.write(SOCI, "[pull_modes.parallel_pull_unpack]\nenable = true\n")
+    assert note in host.run("configure --yes")
+
+
+@pytest.mark.parametrize("setting", ["", 'config_path = "/etc/containerd/certs.d:/etc/docker/certs.d"'])
+def test_parallel_unpacking_is_kept_with_dockers_certificates(host, setting):
+    host.write(CONFIG, f'version = 3\n[plugins."{V3}".registry]\n{setting}\n')
+    host.write("etc/containerd/conf.d/fast.toml", PARALLEL)
+    host.write("etc/docker/certs.d/private.test:5000/ca.crt", "")
+    before = host.snapshot()
+    host.run("configure --yes --runtime containerd")
+    host.run("check --runtime containerd")
+    assert tomllib.loads(host.read(CONFIG))["plugins"][V3] == {"registry": {"config_path": "/etc/containerd/certs.d"}}
+    assert tomllib.loads(host.read(HOSTS.replace("docker.io", "private.test:5000"))) == {"ca": ["/etc/docker/certs.d/private.test:5000/ca.crt"]}
+    assert host.agent in host.read(HOSTS)
+    host.run("remove --yes")
+    assert host.snapshot() == before

@@ -31,6 +31,11 @@ def varint(value: int) -> bytes:
     return out + bytes([value])
 
 
+def field(number: int, value: bytes) -> bytes:
+    """A string or message in a protocol buffer."""
+    return varint(number << 3 | 2) + varint(len(value)) + value
+
+
 def read_exactly(peer: socket.socket, size: int) -> bytes:
     data = b""
     while len(data) < size:

@@ -50,6 +50,8 @@ EDGES["src/hub"] = ["src/artifact", "src/registry", "http", "src/net"] + GROUND
 EDGES["src/hub/import"] = EDGES["src/hub"] + ["src/hub", "src/blobs", "src/metadata", "src/ring", "storage/backend"]
 EDGES["src/admin"] += ["src/backup/messages.h"]
 EDGES["src/agent"] += ["src/hub"]
+EDGES["src/unpack"] = ["http/url.h", "src/net"] + GROUND
+EDGES["src/agent"] += ["src/unpack/protocol.h", "src/unpack/docker.h"]
 EDGES["src/api"] = ["http", "src/net"] + GROUND
 # The CLI and its libraries.
 EDGES["src/client"] = ["src/artifact", "storage/backend", "http", "src/net"] + GROUND
@@ -58,7 +60,7 @@ EDGES["src/inspect"] = ["src/admin", "storage/kv", "storage/blob/layout.h", "htt
 EDGES["src/offline_repair"] = ["consensus/group", "src/metadata/state", "src/metadata/worth.h", "src/ring", "storage/blob", "storage/kv"] + GROUND
 EDGES["src/runtime"] = ["src/registry/mirror_request.h", "storage/backend/factory.h"] + GROUND
 EDGES["src/doctor"] = ["src/access", "src/admin", "src/agent", "src/client/target.h", "src/node", "src/runtime", "storage/kv", "src/net"] + GROUND
-EDGES["tools"] = ["src/doctor", "src/registry/mirror_request.h", "src/artifact", "src/client", "src/deploy", "src/inspect", "src/offline_repair", "src/runtime", "src/access", "src/admin", "src/agent", "src/backup", "src/hub/names.h", "src/jobs/record.h", "src/teams/messages.h", "src/tasks/stored_retention.h", "src/node", "src/ring", "storage/backend", "http", "src/net"] + GROUND
+EDGES["tools"] = ["src/doctor", "src/registry/mirror_request.h", "src/artifact", "src/client", "src/deploy", "src/inspect", "src/offline_repair", "src/runtime", "src/unpack", "src/access", "src/admin", "src/agent", "src/backup", "src/hub/names.h", "src/jobs/record.h", "src/teams/messages.h", "src/tasks/stored_retention.h", "src/node", "src/ring", "storage/backend", "http", "src/net"] + GROUND
 EDGES["src/content"] = ["http", "src/net"] + GROUND
 for reader in ("blobs", "registry", "agent", "hub", "hub/import", "console", "remotes", "backup", "proxy", "preheat"):
     EDGES[f"src/{reader}"].append("src/content")  # the other roles share the proxy's list
@@ -79,6 +81,7 @@ LIBRARIES = [
     (re.compile(r"<yaml-cpp/"), ("config",)),
     (re.compile(r"<CLI/"), ("tools",)),
     (re.compile(r"<murmurhash"), ("src/ring",)),
+    (re.compile(r"<nghttp2/"), ("src/unpack",)),
 ]
 # Time, threads, chance, the environment and unordered iteration make a run that cannot be repeated.
 PURE = ("src/core", "src/ring", "consensus/raft", "consensus/group", "src/metadata/state", "src/p2p/swarm", "tests/sim")

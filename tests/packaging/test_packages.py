@@ -131,7 +131,7 @@ def test_the_debian_package_keeps_the_rules(work: str) -> None:
 
 
 def test_the_units_are_hardened(work: str) -> None:
-    for name in ("kraken-node", "kraken-agent"):
+    for name in ("kraken-node", "kraken-agent", "kraken-unpack"):
         unit = f"{ROOT}/packaging/systemd/{name}.service"
         found = subprocess.run(["systemd-analyze", "security", "--offline=true", "--threshold=20", "--no-pager", unit],
                                check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)

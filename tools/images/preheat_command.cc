@@ -29,6 +29,7 @@ struct Arguments {
   std::string platform;
   int timeout_seconds = 3600;
   std::string id;
+  bool unpack = false;
   bool detach = false;
   bool watch = false;
 };
@@ -110,11 +111,14 @@ Result<int> start(const Arguments& arguments, const AdminSession& session) {
   std::vector<Job> jobs;
   int refused_code = kExitOk;
   for (const std::string& image : arguments.images) {
-    const api::PreheatRequest request{hub::image_name_of(image), agents, arguments.include, arguments.platform,
-                                      arguments.timeout_seconds};
+    const api::PreheatRequest request{hub::image_name_of(image), agents,          arguments.include, arguments.platform,
+                                      arguments.timeout_seconds, arguments.unpack};
     auto start = api::kPreheat.start();
     start.body = message_text(request);
     auto job = session.call(std::move(start));
+    if (job && arguments.unpack && !job->unpack)
+      return fail(Code::kUnsupported, "the node runs a release without --unpack, so job {} only downloads; upgrade it",
+                  job->id);
     if (job) {
       jobs.push_back(*std::move(job));
     } else {
@@ -173,6 +177,11 @@ void add_preheat(CLI::App& app, Invocation& invocation) {
                    "Also download to these agents: labels, patterns, `all`, a share such as 10%, or a ./FILE of labels")
       ->delimiter(',')
       ->allow_extra_args(false);
+  start
+      ->add_flag(
+          "--unpack", arguments->unpack,
+          "Also make the agents' container runtimes unpack the image; their hosts must run `kraken runtime unpack`")
+      ->needs("--agents");
   start
       ->add_option("--include", arguments->include,
                    "Download only the files of a model or directory that match this pattern; may be repeated")

@@ -1,4 +1,4 @@
-// kraken runtime check | configure | remove
+// kraken runtime check | configure | remove | wait
 
 #include <sys/stat.h>
 
@@ -9,12 +9,14 @@
 #include "src/runtime/changes.h"
 #include "src/runtime/restart.h"
 #include "src/runtime/selection.h"
+#include "src/runtime/snapshotters.h"
 #include "tools/asked.h"
 #include "tools/command.h"
 #include "tools/confirm.h"
 #include "tools/host_config.h"
 #include "tools/run/kubernetes.h"
 #include "tools/run/signals.h"
+#include "tools/run/unpack_command.h"
 
 namespace kraken::tools {
 namespace runtime {
@@ -153,8 +155,8 @@ class RuntimeCommand {
     if (choices) KR_CHECK(files_.save_choices(choices));  // first, or the files would pass for those of 0.3.0
     KR_CHECK(apply_changes(files_, changes));
     for (const FileChange& change : changes)
-      if (needs_activation(change.path))
-        fmt::print("{}: to apply the change, {}\n", change.runtime->name, change.runtime->activation);
+      if (const auto other = snapshotter_activation(change.path); other || needs_activation(change.path))
+        fmt::print("{}: to apply the change, {}\n", change.runtime->name, other.value_or(change.runtime->activation));
     if (!is_repeating_ || !changes.empty()) fmt::print("Files changed: {}\n", changes.size());
     return {};
   }
@@ -260,6 +262,8 @@ void add_runtime(CLI::App& app, Invocation& invocation) {
       ->add_flag("--restart", arguments->restarts,
                  "If a change needs it, end the process behind --socket so that its supervisor restarts it")
       ->needs("--socket", "--until-stopped");
+
+  add_runtime_unpack(*parent, invocation);
 
   auto daemon_set = std::make_shared<std::string>();
   CLI::App* wait = add_command(

@@ -107,6 +107,13 @@ install_files() {
   place_files $etc /etc/default/kraken
 }
 
+# Before a rollback removes the unit. One that the operator enabled stays as it is.
+stop_unpacking() {
+  [[ $role = agent && -e $etc/unpack-images && ! -e files/unpack-images ]] || return 0
+  ! systemctl is-enabled --quiet kraken-unpack || systemctl disable --quiet --now kraken-unpack
+  rm $etc/unpack-images
+}
+
 fail_with_log() {
   journalctl --unit "$unit" --lines 10 --output cat >&2
   die "$unit $1"
@@ -128,6 +135,7 @@ check_agent() {
   [[ $version != 0.1.0* ]] || local -x KRAKEN_CA=/nonexistent
   kraken pull "127.0.0.1:$registry_port/kraken/dist:latest" image &>pull.log || die "$(tail -n 1 pull.log)"
   echo "pulled the test image in $(((${EPOCHREALTIME/./} - began) / 1000)) ms"
+  [ ! -e files/unpack-images ] || systemctl enable --quiet --now kraken-unpack
   [ -e files/mirrored-registries ] || return 0
   runtime configure --yes >runtime.log
   grep 'to apply' runtime.log || true
@@ -156,6 +164,7 @@ case $1 in
     create_directories
     check_configuration
     rm -f "$etc/.$role.started"
+    stop_unpacking
     install_package
     install_files
     allow_directories
@@ -168,6 +177,7 @@ case $1 in
     ;;
   reload)
     check_configuration
+    stop_unpacking
     install_files
     systemctl reload "$unit"
     [ "$role" = node ] || check_agent

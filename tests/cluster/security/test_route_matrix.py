@@ -130,6 +130,8 @@ def test_every_identity_on_every_route(site: Site, tmp_path: Path) -> None:
             count += 1
             if route.needs_certificate and not identity.is_certified:
                 is_right = answer.status == 403 and b"client certificate" in answer.body
+            elif route.path == "/unpack/work" and origin and route.permission in identity.permissions:
+                is_right = answer.status == 403 and b"on the agent's host" in answer.body
             elif route.permission in identity.permissions:
                 is_right = answer.status not in (401, 403, 429) and not is_unserved(answer)
             else:
