@@ -49,6 +49,11 @@ node:
   priorityClassName: ""
   podAnnotations: {}
   podLabels: {}
+  # For the nodes, and the hooks and tests that need no worker's files. One that is set replaces the default.
+  # The pods' default is runAsNonRoot, the runtime's seccomp profile, and fsGroup 10001 except on OpenShift.
+  podSecurityContext: {}
+  # The containers' default is a read-only root file system, no privilege escalation and no capabilities.
+  securityContext: {}
   extraVolumes: []
   extraVolumeMounts: []
   # Sources of variables for ${NAME} in `config`, such as a Secret with a backend's credentials.
@@ -74,6 +79,11 @@ agent:
   updateStrategy: {}
   podAnnotations: {}
   podLabels: {}
+  # For the agents and the cleanup. One that is set replaces the default.
+  # The pods' default is user and group 0, the runtime's seccomp profile, and on OpenShift the SELinux type spc_t.
+  podSecurityContext: {}
+  # The containers' default is that of the nodes.
+  securityContext: {}
   extraVolumes: []
   extraVolumeMounts: []
   # Keep it above agent.drain and http.drain of `config` together.
@@ -104,6 +114,14 @@ runtime:
   startupTaint: ""
   # Restart containerd, k3s or RKE2 when a change needs it. The agents' pods then share the host's process IDs.
   restart: false
+  # stargz or soci, if containerd uses that snapshotter. Its settings then name the agent too.
+  snapshotter: ""
+  # Lets `kraken preheat start --unpack` put images into the runtime. This adds a container with the runtime's socket,
+  # which means root on the worker. The agent's container does not get it.
+  unpack: false
+  # The runtime's socket, and the directory with its images, if they are not where `name` has them by default.
+  socket: ""
+  dataDirectory: ""
   # Restore the workers' files at uninstallation. Set it to false if you apply the output of `helm template`.
   cleanup: true
 

@@ -126,3 +126,16 @@ def test_a_release_is_upgraded_with_its_values(sandbox, image, commit, version):
     sandbox.run("helm test kraken")
     sandbox.run(f"{UPGRADE} image=localhost/kraken:1")
     assert "kraken-node\n" not in sandbox.run("kubectl get configmaps -o name")
+
+
+def test_a_pod_starts_from_an_image_that_preheat_unpacked(sandbox, image):
+    start_kubernetes(sandbox, image)
+    sandbox.run(f"{INSTALL} --set node.replicas=1,runtime.unpack=true")
+    restart_containerd(sandbox)
+    push(sandbox, "first")
+    sandbox.run("kubectl exec kraken-0 -- kraken preheat start first:v1 --agents all --unpack; ctr -n k8s.io images ls -q | grep ^localhost:16000/first@")
+    # From here on the layer can come only from containerd's own store.
+    layer = max((sandbox.directory / "first/blobs/sha256").iterdir(), key=lambda path: path.stat().st_size).name
+    sandbox.run(f"kubectl exec kraken-0 -- kraken block sha256:{layer} --reason test")
+    sandbox.wait(f"curl -sI localhost:16000/v2/first/blobs/sha256:{layer} | grep ' 403 '")
+    start_pod(sandbox, "first")

@@ -104,3 +104,22 @@ def test_the_chart_takes_a_companys_names_labels_and_proxies():
     assert pod["hostPID"] and "--restart" in pod["containers"][1]["args"]
     assert {"name": "NO_PROXY", "value": ".svc,.cluster.local,a,b"} in made["StatefulSet", "images"]["spec"]["template"]["spec"]["containers"][0]["env"]
     assert yaml.safe_load(made["ConfigMap", "images-node-0.6.0"]["data"]["node.yaml"])["http"] == {"trusted_proxies": ["10.1.0.0/16"]}
+
+
+def test_only_the_unpack_container_gets_the_runtimes_socket():
+    assert "/run/" not in str(resources("zoneLabel=")["DaemonSet", "-agent"])
+    pod = resources("runtime.unpack=true,runtime.name=k3s")["DaemonSet", "-agent"]["spec"]["template"]["spec"]
+    (container,) = (one for one in pod["initContainers"] + pod["containers"] if any(mount["name"] == "socket" for mount in one["volumeMounts"]))
+    assert container["args"][:3] == ["runtime", "unpack", "--socket=/run/k3s/containerd/containerd.sock"]
+
+
+def test_security_contexts_suit_openshift_and_can_be_replaced():
+    assert "fsGroup:" in helm("template", "").stdout
+    openshift = helm("template", "", "--api-versions", "security.openshift.io/v1").stdout
+    assert "fsGroup:" not in openshift and "spc_t" in openshift
+    made = resources(",".join(f"{role}.{key}.runAsUser={uid}" for role, uid in {"node": 1, "agent": 2}.items() for key in ("podSecurityContext", "securityContext")))
+    for (kind, name), item in made.items():
+        if kind in ("StatefulSet", "DaemonSet", "Job", "Pod"):
+            pod = item["spec"].get("template", item)["spec"]
+            contexts = [part["securityContext"] for part in (pod, *pod.get("initContainers", []), *pod["containers"])]
+            assert contexts == [{"runAsUser": 2 if kind == "DaemonSet" else 1}] * len(contexts), (kind, name)

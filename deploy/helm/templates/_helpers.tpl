@@ -67,12 +67,16 @@ passthrough: true
 {{ include "kraken.name" $ }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
+{{/* Takes the root context, or the `$worker` of a pod that runs on every worker. */}}
 {{- define "kraken.container" -}}
 image: {{ required "set `image` to the Kraken image, for example --set image=registry.example.com/kraken:0.6.0" .Values.image | quote }}
 securityContext:
+{{- with (ternary .Values.agent .Values.node (hasKey . "isWorker")).securityContext }}{{ toYaml . | nindent 2 }}
+{{- else }}
   readOnlyRootFilesystem: true
   allowPrivilegeEscalation: false
   capabilities: {drop: [ALL]}
+{{- end }}
 {{- end }}
 
 {{- define "kraken.helperContainer" -}}
@@ -86,13 +90,30 @@ imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
 enableServiceLinks: false
 {{- end }}
 
+{{- define "kraken.isOpenShift" -}}
+{{ if .Capabilities.APIVersions.Has "security.openshift.io/v1" }}true{{ end }}
+{{- end }}
+
+{{/* OpenShift assigns an fsGroup and refuses any other, unless the site has allowed it for nodes that already run. */}}
+{{- define "kraken.setsFsGroup" -}}
+{{- if include "kraken.isOpenShift" . }}
+{{- $nodes := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "kraken.name" .) | default dict }}
+{{- if and (dig "status" "replicas" 0 $nodes) (dig "spec" "template" "spec" "securityContext" "fsGroup" 0 $nodes) }}true{{ end }}
+{{- else }}true{{ end }}
+{{- end }}
+
 {{- define "kraken.unprivilegedPod" -}}
 {{ include "kraken.pod" . }}
 securityContext:
+{{- with .Values.node.podSecurityContext }}{{ toYaml . | nindent 2 }}
+{{- else }}
   runAsNonRoot: true
+  {{- if include "kraken.setsFsGroup" . }}
   fsGroup: 10001
+  {{- end }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
+{{- end }}
 {{- end }}
 
 {{/* Root without capabilities, because fsGroup does not apply to host paths. */}}
@@ -107,13 +128,23 @@ affinity: {{ toJson . }}
 {{- with .Values.runtime.startupTaint }}{{ $tolerations = append $tolerations (dict "key" . "operator" "Exists") }}{{ end }}
 tolerations: {{ toJson $tolerations }}
 securityContext:
+{{- with .Values.agent.podSecurityContext }}{{ toYaml . | nindent 2 }}
+{{- else }}
   runAsUser: 0
   runAsGroup: 0
   seccompProfile: {type: RuntimeDefault}
+  {{- if include "kraken.isOpenShift" . }}
+  seLinuxOptions: {type: spc_t} # an ordinary container may not write to host paths
+  {{- end }}
+{{- end }}
 {{- end }}
 
 {{- define "kraken.runtimeDirectory" -}}
 {{ get (dict "containerd" "/etc/containerd" "crio" "/etc/containers" "k3s" "/etc/rancher/k3s" "rke2" "/etc/rancher/rke2") .Values.runtime.name }}
+{{- end }}
+
+{{- define "kraken.snapshotterDirectory" -}}
+{{ get (dict "stargz" "/etc/containerd-stargz-grpc" "soci" "/etc/soci-snapshotter-grpc") (.Values.runtime.snapshotter | default "") }}
 {{- end }}
 
 {{- define "kraken.runtimeContainer" -}}
@@ -122,6 +153,9 @@ volumeMounts:
   - {name: runtime, mountPath: {{ include "kraken.runtimeDirectory" . }}}
   - {name: originals, mountPath: /var/lib/kraken-runtime}
   - {name: docker, mountPath: /etc/docker, readOnly: true} # the other runtimes read its certs.d
+  {{- with include "kraken.snapshotterDirectory" . }}
+  - {name: snapshotter, mountPath: {{ . }}}
+  {{- end }}
 {{- end }}
 
 {{- define "kraken.runtimeVolumes" -}}
@@ -131,6 +165,10 @@ volumeMounts:
   hostPath: {path: /etc/docker, type: DirectoryOrCreate}
 - name: originals
   hostPath: {path: /var/lib/kraken-runtime, type: DirectoryOrCreate}
+{{- with include "kraken.snapshotterDirectory" . }}
+- name: snapshotter
+  hostPath: {path: {{ . }}, type: DirectoryOrCreate}
+{{- end }}
 {{- end }}
 
 {{- define "kraken.joinSecretName" -}}

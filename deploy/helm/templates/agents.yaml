@@ -3,7 +3,13 @@
 {{- $taint := .Values.runtime.startupTaint -}}
 {{- $restart := .Values.runtime.restart -}}
 {{- if and $restart (has .Values.runtime.name (list "crio" "none")) }}{{ fail "runtime.restart requires containerd, k3s or rke2" }}{{ end -}}
-{{- $socket := get (dict "containerd" "/run/containerd/containerd.sock" "crio" "/run/crio/crio.sock") .Values.runtime.name | default "/run/k3s/containerd/containerd.sock" -}}
+{{- if and .Values.runtime.snapshotter (ne .Values.runtime.name "containerd") }}{{ fail "runtime.snapshotter requires containerd" }}{{ end -}}
+{{- $unpack := .Values.runtime.unpack -}}
+{{- $sockets := dict "crio" "/run/crio/crio.sock" "k3s" "/run/k3s/containerd/containerd.sock" "rke2" "/run/k3s/containerd/containerd.sock" -}}
+{{- $socket := .Values.runtime.socket | default (get $sockets .Values.runtime.name) | default "/run/containerd/containerd.sock" -}}
+{{- $directories := dict "crio" "/var/lib/containers/storage" "k3s" "/var/lib/rancher/k3s/agent/containerd" "rke2" "/var/lib/rancher/rke2/agent/containerd" -}}
+{{- $images := .Values.runtime.dataDirectory | default (get $directories .Values.runtime.name) | default "/var/lib/containerd" -}}
+{{- $worker := dict "Values" .Values "isWorker" true -}}
 {{- $zone := and .Values.zoneLabel (not (dig "agent" "zone" "" .Values.agent.config)) -}}
 apiVersion: apps/v1
 kind: DaemonSet
@@ -39,11 +45,11 @@ spec:
       {{- end }}
       {{- if $zone }}
       initContainers:
-        {{- include "kraken.zoneContainer" . | nindent 8 }}
+        {{- include "kraken.zoneContainer" $worker | nindent 8 }}
       {{- end }}
       containers:
         - name: agent
-          {{- include "kraken.container" . | nindent 10 }}
+          {{- include "kraken.container" $worker | nindent 10 }}
           args: [agent, --config=/etc/kraken/agent.yaml{{ if $zone }}, --zone-file=/zone/name{{ end }}]
           ports: [{name: api, containerPort: {{ $port }}}]
           env:
@@ -68,7 +74,7 @@ spec:
         {{- if ne .Values.runtime.name "none" }}
         # Not an init container: a mirror whose agent does not serve could block the pull of this very image.
         - name: runtime
-          {{- include "kraken.runtimeContainer" . | nindent 10 }}
+          {{- include "kraken.runtimeContainer" $worker | nindent 10 }}
             {{- if or $taint $restart }}
             - {name: socket, mountPath: {{ dir $socket }}, readOnly: true}
             {{- end }}
@@ -97,6 +103,14 @@ spec:
             - {name: HOST_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             {{- end }}
         {{- end }}
+        {{- if $unpack }}
+        - name: unpack
+          {{- include "kraken.helperContainer" $worker | nindent 10 }}
+          args: [runtime, unpack, {{ printf "--socket=%s" $socket | quote }}, --port={{ dig "agent" "registry_port" 16000 .Values.agent.config }}]
+          volumeMounts:
+            - {name: socket, mountPath: {{ dir $socket }}, readOnly: true}
+            - {name: images, mountPath: {{ $images }}, readOnly: true} # to measure its free space
+        {{- end }}
       volumes:
         {{- with .Values.agent.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
         - name: config
@@ -106,9 +120,13 @@ spec:
         {{- if ne .Values.runtime.name "none" }}
         {{- include "kraken.runtimeVolumes" . | nindent 8 }}
         {{- end }}
-        {{- if or $taint $restart }}
+        {{- if or $taint $restart $unpack }}
         - name: socket
           hostPath: {path: {{ dir $socket }}, type: Directory}
+        {{- end }}
+        {{- if $unpack }}
+        - name: images # created if need be, because a wrong path must not stop the agent
+          hostPath: {path: {{ $images }}, type: DirectoryOrCreate}
         {{- end }}
         {{- if or $taint $zone }}
         - {name: zone, emptyDir: {}}
