@@ -13,7 +13,7 @@ from pathlib import Path
 
 from bench.fleet.image import REPOSITORY
 from tests.harness import OCI_MANIFEST, Node, digest_of, require_program, wait_for
-from tests.harness.peers import varint
+from tests.harness.peers import field
 
 FILE_BYTES = 64 << 10
 
@@ -33,14 +33,23 @@ def push(registries: Sequence[Node], tag: str, sizes: Sequence[int]) -> None:
     archives = [archive(size) for size in sizes]
     config = {"architecture": "amd64", "os": "linux", "rootfs": {"type": "layers", "diff_ids": list(map(digest_of, archives))}}
     blobs = [("config.v1+json", json.dumps(config).encode()), *(("layer.v1.tar+gzip", gzip.compress(one, 4)) for one in archives)]
+    push_blobs(registries, tag, blobs)
+
+
+def push_blobs(registries: Sequence[Node], tag: str, blobs: Sequence[tuple[str, bytes]]) -> None:
+    """The configuration and then the layers, each with the end of its media type."""
     for registry in registries:
         parts = [{"mediaType": f"application/vnd.oci.image.{kind}", "size": len(blob), "digest": registry.push_blob(REPOSITORY, blob)} for kind, blob in blobs]
         manifest = json.dumps({"schemaVersion": 2, "mediaType": OCI_MANIFEST, "config": parts[0], "layers": parts[1:]})
         assert registry.registry("PUT", f"/v2/{REPOSITORY}/manifests/{tag}", body=manifest.encode(), headers={"Content-Type": OCI_MANIFEST}).status == 201
 
 
-def field(number: int, value: bytes) -> bytes:
-    return varint(number << 3 | 2) + varint(len(value)) + value
+def call_cri(socket: Path, method: str, message: bytes) -> bytes | None:
+    """Returns the response, or None if the call failed."""
+    options = ["-s", "-D", "/dev/stderr", "--noproxy", "*", "--http2-prior-knowledge", "--unix-socket", str(socket), "-H", "content-type: application/grpc"]
+    command = ["curl", *options, "--data-binary", "@-", f"http://localhost/runtime.v1.{method}"]
+    done = subprocess.run(command, input=len(message).to_bytes(5) + message, capture_output=True, check=False)
+    return done.stdout[5:] if b"grpc-status: 0" in done.stderr else None
 
 
 @contextlib.contextmanager
@@ -59,9 +68,7 @@ def serving(program: str, registry: str, mirror: str, server: str) -> Iterator[C
     """With an empty store. Yields a function that pulls an image with a user's password."""
 
     def call(method: str, message: bytes) -> bool:
-        options = ["-si", "--noproxy", "*", "--http2-prior-knowledge", "--unix-socket", f"{root}/socket", "-H", "content-type: application/grpc"]
-        command = ["curl", *options, "--data-binary", "@-", f"http://localhost/runtime.v1.ImageService/{method}"]
-        return b"grpc-status: 0" in subprocess.run(command, input=len(message).to_bytes(5) + message, capture_output=True, check=False).stdout
+        return call_cri(Path(root, "socket"), f"ImageService/{method}", message) is not None
 
     def pull(image: str, user: str, password: str) -> bool:
         secret = field(2, field(1, user.encode()) + field(2, password.encode())) if user else b""

@@ -47,12 +47,13 @@ class Links(contextlib.ExitStack):
         self.places = [*self.nodes, *self.hosts, self.store]
         self.flows: list[str] = []  # the counter of each iptables rule
 
-    def connect(self) -> Self:
+    def connect(self, host_process: str = "") -> Self:
+        """With `host_process`, the first host is the network namespace of the process with that ID."""
         reason = Network.missing()
         require(not reason, reason)
         router = f"kf{os.getpid()}"
         for name in [router, *(place.name for place in self.places)]:
-            ip("netns", "add", name)
+            ip("netns", *(("attach", name, host_process) if host_process and name == self.hosts[0].name else ("add", name)))
             self.callback(ip, "netns", "del", name)
         self.enter_context(inside(router))
         for setting, value in {"ip_forward": "1", "conf/all/rp_filter": "0", "conf/default/rp_filter": "0"}.items():

@@ -47,6 +47,13 @@ SUBJECTS = {
         "pull_cached_512mb": "Pull from the agent's cache",
         "swarm/one_agent": "Uncached pull",
     },
+    "Container starts": {
+        "start/plain": "From the pull until Python has imported pandas, through the agent",
+        "start/preheated": "The same after `preheat`",
+        "start/unpacked": "The same after `preheat --unpack`",
+        "start/unpacked_link": "Received by the host meanwhile",
+        "start/igzip": "Without preheating, with containerd 2.4 and igzip",
+    },
     "Traffic": {
         "fleet/16_requests": "Requests to nodes, 16 hosts",
         "fleet/cold_upstream_from_store": "Sent by a cold upstream, 16 hosts",
