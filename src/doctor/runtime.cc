@@ -18,8 +18,16 @@ namespace runtime = tools::runtime;
 
 constexpr const char* kConfigure = "kraken runtime configure";
 
+/// containerd creates its socket at startup, and reads its main file only then.
+bool awaits_restart(const std::filesystem::path& root, const std::string& main_file) {
+  std::error_code no_socket, no_file;
+  const auto started = std::filesystem::last_write_time(root / "run/containerd/containerd.sock", no_socket);
+  const auto changed = std::filesystem::last_write_time(root / main_file.substr(1), no_file);
+  return !no_socket && !no_file && started < changed;
+}
+
 /// A runtime that was never given the mirror is a note. One that has it and ignores it is a fault.
-Result<> check_containerd(const runtime::HostFiles& files, const std::string& main_file, std::uint16_t port,
+Result<> check_containerd(const runtime::HostFiles& files, const std::filesystem::path& root, const std::string& main_file, std::uint16_t port,
                           Findings& findings) {
   KR_TRY(const runtime::ContainerdMirrors found, runtime::read_containerd(files, main_file, port));
   const auto add = [&](const char* id, const std::string& text) {
@@ -27,7 +35,9 @@ Result<> check_containerd(const runtime::HostFiles& files, const std::string& ma
         {found.registries.empty() ? Finding::Kind::kNote : Finding::Kind::kBad, "containerd", text, id, kConfigure});
   };
   KR_TRY(const runtime::PullMode mode, runtime::read_pull_mode(files, main_file, false));
-  KR_TRY(const auto bypasses, runtime::find_bypasses(files, mode, found.registries, port));
+  KR_TRY(auto bypasses, runtime::find_bypasses(files, mode, found.registries, port));
+  if (awaits_restart(root, main_file))
+    bypasses.push_back(main_file + " has changed since containerd started, so pulls may bypass the agent; restart containerd");
   for (const std::string& reason : bypasses) findings.add({Finding::Kind::kNote, "containerd", reason, "D44"});
   const auto add_good = [&](const std::string& remark) {
     if (!bypasses.empty()) return;
@@ -61,9 +71,9 @@ Result<> check_containerd(const runtime::HostFiles& files, const std::string& ma
   return {};
 }
 
-Result<> check_mirror(const runtime::HostFiles& files, const runtime::Runtime& one, std::uint16_t port,
+Result<> check_mirror(const runtime::HostFiles& files, const std::filesystem::path& root, const runtime::Runtime& one, std::uint16_t port,
                       Findings& findings) {
-  if (one.name == "containerd") return check_containerd(files, one.main_file, port, findings);
+  if (one.name == "containerd") return check_containerd(files, root, one.main_file, port, findings);
   KR_TRY(const runtime::Content text, files.read(one.main_file));
   const char* const id = one.name == "docker" ? "D45" : "D46";
   if (text.value_or("").contains(fmt::format(":{}", port))) {
@@ -97,7 +107,7 @@ void check_runtimes(Remote& remote, const std::filesystem::path& root, std::uint
   if (!files) return findings.skipped("runtime", files.error().detail);
   for (const runtime::Runtime& one : runtime::runtimes()) {
     if (std::ranges::none_of(one.signs, [&](const std::string& path) { return files->exists(path); })) continue;
-    auto checked = check_mirror(*files, one, port, findings);
+    auto checked = check_mirror(*files, root, one, port, findings);
     if (checked && one.name == "containerd") checked = check_unpacking(*files, root, one.main_file, findings);
     if (!checked) findings.skipped("runtime", checked.error().detail);
   }

@@ -1,5 +1,6 @@
 """What an agent and `kraken doctor` do for hosts with a proxy snapshotter, or with unused ways to unpack faster."""
 
+import os
 from pathlib import Path
 
 import pytest
@@ -39,6 +40,13 @@ def test_doctor_names_bypasses_and_slow_settings(cluster: Production, tmp_path: 
 
     (only,) = doctor("1.6.20~ds1", "").splitlines()
     assert "uses the agent" in only
+    socket = tmp_path / "run/containerd/containerd.sock"
+    socket.parent.mkdir(parents=True)
+    socket.touch()
+    os.utime(socket, (0, 0))
+    (stale,) = doctor("1.6.20~ds1", "").splitlines()
+    assert "restart containerd" in stale
+    socket.unlink()
     slow = doctor("v2.2.3", "")
     assert "igzip" in slow and "set max_concurrent_unpacks" in slow
     (tmp_path / "usr/bin/igzip").touch()

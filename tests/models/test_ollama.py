@@ -53,7 +53,7 @@ def test_real_ollama_pushes_and_pulls(kraken: str, tmp_path: Path) -> None:
         with subprocess.Popen([program, "serve"], env=environment) as server:
             try:
                 wait_for(lambda: answers(agent.host, 11434, "/"), 60, "Ollama responds")
-                name = f"{node.host}:15000/team/tiny:v1"
+                name = f"{node.host}:5000/team/tiny:v1"
                 ollama("create", name)
                 ollama("push", "--insecure", f"http://{name}")
                 ollama("rm", name)
