@@ -27,8 +27,8 @@ bool awaits_restart(const std::filesystem::path& root, const std::string& main_f
 }
 
 /// A runtime that was never given the mirror is a note. One that has it and ignores it is a fault.
-Result<> check_containerd(const runtime::HostFiles& files, const std::filesystem::path& root, const std::string& main_file, std::uint16_t port,
-                          Findings& findings) {
+Result<> check_containerd(const runtime::HostFiles& files, const std::filesystem::path& root,
+                          const std::string& main_file, std::uint16_t port, Findings& findings) {
   KR_TRY(const runtime::ContainerdMirrors found, runtime::read_containerd(files, main_file, port));
   const auto add = [&](const char* id, const std::string& text) {
     findings.add(
@@ -37,7 +37,8 @@ Result<> check_containerd(const runtime::HostFiles& files, const std::filesystem
   KR_TRY(const runtime::PullMode mode, runtime::read_pull_mode(files, main_file, false));
   KR_TRY(auto bypasses, runtime::find_bypasses(files, mode, found.registries, port));
   if (awaits_restart(root, main_file))
-    bypasses.push_back(main_file + " has changed since containerd started, so pulls may bypass the agent; restart containerd");
+    bypasses.push_back(main_file +
+                       " has changed since containerd started, so pulls may bypass the agent; restart containerd");
   for (const std::string& reason : bypasses) findings.add({Finding::Kind::kNote, "containerd", reason, "D44"});
   const auto add_good = [&](const std::string& remark) {
     if (!bypasses.empty()) return;
@@ -71,8 +72,8 @@ Result<> check_containerd(const runtime::HostFiles& files, const std::filesystem
   return {};
 }
 
-Result<> check_mirror(const runtime::HostFiles& files, const std::filesystem::path& root, const runtime::Runtime& one, std::uint16_t port,
-                      Findings& findings) {
+Result<> check_mirror(const runtime::HostFiles& files, const std::filesystem::path& root, const runtime::Runtime& one,
+                      std::uint16_t port, Findings& findings) {
   if (one.name == "containerd") return check_containerd(files, root, one.main_file, port, findings);
   KR_TRY(const runtime::Content text, files.read(one.main_file));
   const char* const id = one.name == "docker" ? "D45" : "D46";

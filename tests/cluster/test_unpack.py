@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 
+from tests.cluster.mock_cri import MockRuntime
 from tests.harness import Agent, Cluster, Node, Production, wait_for
 from tests.harness.access import basic
 from tests.harness.client import request
-from tests.harness.cri import MockRuntime
 from tests.harness.images import MANIFEST_TYPES, OCI_MANIFEST, digest_of, image_manifest
 from tests.harness.released import released_binary
 

@@ -96,7 +96,8 @@ def test_every_operation_responds_as_described(cluster):
 def test_the_configuration_schema_accepts_the_manuals_examples_and_no_typo(kraken):
     schemas = [json.loads(subprocess.check_output([kraken, "config", "schema", role])) for role in ("node", "agent")]
     checked = 0
-    for page in sorted(set((ROOT / "docs").rglob("*.md")) - {ROOT / "docs/operations/migration.md"}):  # that one has Uber Kraken's keys
+    foreign = {ROOT / "docs/operations/migration.md", ROOT / "docs/start/kubernetes.md"}  # Uber Kraken's keys; Helm values
+    for page in sorted(set((ROOT / "docs").rglob("*.md")) - foreign):
         for block in re.findall(r"^ *```yaml\n(.*?)^ *```$", page.read_text(), re.MULTILINE | re.DOTALL):
             settings = yaml.safe_load(textwrap.dedent(block))
             found = [errors(settings, schema) for schema in schemas if isinstance(settings, dict) and set(settings) <= set(schema["properties"])]

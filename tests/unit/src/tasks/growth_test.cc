@@ -121,11 +121,11 @@ class Growth : public ::testing::Test {
   Leftovers leftovers_{client_, nullptr, days(90)};
   Result<bool> upstream_has_ = true;
   int upstream_requests_ = 0;
-  CacheExpiry expiry_{{.can_fetch = [this](const state::ManifestUse&) -> net::Task<bool> {
-                        ++upstream_requests_;
-                        co_return upstream_has_;
-                      }},
-                      client_};
+  net::Task<bool> ask_upstream() {
+    ++upstream_requests_;
+    co_return upstream_has_;
+  }
+  CacheExpiry expiry_{{.can_fetch = [this](const state::ManifestUse&) { return ask_upstream(); }}, client_};
   metadata::Settings settings_{client_};
   access::AgentNames names_{settings_};
 };
