@@ -20,15 +20,19 @@ def push(node: Node, tag: str, sizes: Sequence[int]) -> list[str]:
     return node.push_image(REPOSITORY, tag, [random_bytes(size, f"{tag}/{index}") for index, size in enumerate(sizes)])[1]
 
 
-def pull(host: str, port: int, tag: str, repository: str = REPOSITORY, first_layers: list[float] | None = None, login: Callable[[], dict[str, str]] = dict) -> float:
-    """Verifies every blob and retries nothing. Returns the seconds that it took, and adds the first layer's to `first_layers`."""
+def pull(
+    host: str, port: int, tag: str, repository: str = REPOSITORY, first_layers: list[float] | None = None, login: Callable[[], dict[str, str]] = dict, registry: str = ""
+) -> float:
+    """Verifies every blob and retries nothing. Returns the seconds that it took, and adds the first layer's to `first_layers`.
+
+    `registry` is named as containerd names it to a mirror."""
     start = time.monotonic()
     headers = {"Accept": ACCEPT}
     idle: list[http.client.HTTPConnection] = []
 
     def send(method: str, path: str, consume: Callable[[bytes], None]) -> http.client.HTTPResponse:
         connection = idle.pop()
-        connection.request(method, f"/v2/{repository}/{path}", headers=headers)
+        connection.request(method, f"/v2/{repository}/{path}" + (registry and f"?ns={registry}"), headers=headers)
         with connection.getresponse() as response:
             if response.status == 401 and "Authorization" not in headers and (secret := login()):
                 headers.update(secret)

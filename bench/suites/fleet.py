@@ -128,12 +128,12 @@ def idle_and_all_ticks() -> tuple[int, int]:
     return ticks[3] + ticks[4], sum(ticks)
 
 
-def race(cluster: Cluster, links: Links, scenario: Scenario, mbit: float, tag: str, login: Callable[[], dict[str, str]] = dict) -> dict[str, float]:
+def race(cluster: Cluster, links: Links, scenario: Scenario, mbit: float, tag: str, login: Callable[[], dict[str, str]] = dict, registry: str = "") -> dict[str, float]:
     def pull(index: int) -> float:
         time.sleep(bound * scenario.spread * index / scenario.hosts)
         server = ("127.0.0.1", Agent.registry_port) if cluster.agents else (cluster.nodes[index % NODES].host, REGISTRY_PORT)
         with inside(links.hosts[index].name):
-            return image.pull(*server, tag, first_layers=first_layers, login=login)
+            return image.pull(*server, tag, first_layers=first_layers, login=login, registry=registry)
 
     size = sum(scenario.layers)
     bound = size * 8 / (mbit * 1e6 * TCP_PAYLOAD) if mbit else 1

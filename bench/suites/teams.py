@@ -68,7 +68,7 @@ def pull_secrets(context: Context) -> Iterator[Figure]:
             for tag in tags:
                 upstream.image(tag, [random_bytes(size, f"{tag}/{size}") for size in scenario.layers])
             links.limit(scenario.mbit, 0)
-            return [race(cluster, links, scenario, scenario.mbit, tag, lambda: upstream.login(team)) for tag in tags]
+            return [race(cluster, links, scenario, scenario.mbit, tag, lambda: upstream.login(team), f"{store.address}:{REGISTRY_PORT}") for tag in tags]
 
     ours, theirs = measure(True), measure(False)
     yield Figure("teams/pull_secrets", "s", [run["seconds"] for run in ours], [run["seconds"] for run in theirs], peer="a shared account", target=1.1, at_most=True)
