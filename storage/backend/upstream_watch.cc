@@ -21,8 +21,10 @@ net::Task<void> UpstreamWatch::look(const Place& place, Watched& watched) {
   const Backend::Requests before = std::exchange(watched.seen, place.backend->requests());
   const bool has_failed = watched.seen.failed != before.failed;
   watched.is_due |= has_failed;
-  if (watched.seen.succeeded != before.succeeded && !has_failed)
-    watched = {.seen = watched.seen, .check_at = watched.check_at, .is_due = false};
+  if (watched.seen.succeeded != before.succeeded) {
+    watched.problem.clear();
+    if (!has_failed) watched = {.seen = watched.seen, .check_at = watched.check_at, .is_due = false};
+  }
   if (!watched.is_due || system_clock().monotonic() < watched.check_at) co_return Result<>();
 
   const auto checked = co_await net::with_deadline(kCheckMax, place.backend->check_login(), "the check");
@@ -52,9 +54,9 @@ net::Task<void> UpstreamWatch::run() {
     for (const auto& looked : co_await net::parallel(std::move(looks), 16)) KR_CO_CHECK(looked);
     {
       const std::scoped_lock lock(mutex_);
-      problems_.clear();
+      unusable_.clear();
       for (const Place* place : places)
-        if (!watched[place].problem.empty()) problems_.emplace(place->name, watched[place].problem);
+        if (!watched[place].problem.empty()) unusable_.emplace(place, watched[place]);
     }
     KR_CO_CHECK(co_await net::sleep_for(1s));
   }
@@ -62,7 +64,10 @@ net::Task<void> UpstreamWatch::run() {
 
 std::map<std::string, std::string> UpstreamWatch::problems() const {
   const std::scoped_lock lock(mutex_);
-  return problems_;
+  std::map<std::string, std::string> problems;
+  for (const auto& [place, watched] : unusable_)
+    if (place->backend->requests().succeeded == watched.seen.succeeded) problems.emplace(place->name, watched.problem);
+  return problems;
 }
 
 }  // namespace kraken::backend

@@ -36,7 +36,7 @@ class UpstreamWatch {
 
   const Backends& backends_;
   mutable std::mutex mutex_;
-  std::map<std::string, std::string> problems_;
+  std::map<const Place*, Watched> unusable_;
 };
 
 }  // namespace kraken::backend
