@@ -262,11 +262,12 @@ class Parts {
 
 }  // namespace
 
+// The kernel holds such bytes back for up to 200 ms of real time, which a manual clock would skip.
+bool may_hold_back(bool more) { return more && ManualClock::current() == nullptr; }
+
 Task<void> write_all(Socket& socket, Pieces pieces, Watchdog* watchdog) {
   Parts parts(pieces);
-  // The kernel holds such bytes back for up to 200 ms of real time, which a manual clock would skip.
-  const bool more = pieces.more && ManualClock::current() == nullptr;
-  const int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (more ? MSG_MORE : 0);
+  const int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (may_hold_back(pieces.more) ? MSG_MORE : 0);
   while (!parts.empty()) {
     const ssize_t n = parts.send(socket.native_handle(), flags);
     if (n >= 0) {

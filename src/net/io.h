@@ -78,4 +78,7 @@ Task<void> write_all(Socket& socket, Pieces pieces, Watchdog* watchdog = nullptr
 Task<void> send_file(Socket& socket, FilePool& pool, int fd, std::uint64_t offset, std::uint64_t length,
                      Watchdog* watchdog = nullptr);
 
+/// Whether to send with MSG_MORE, given Pieces::more.
+bool may_hold_back(bool more);
+
 }  // namespace kraken::net

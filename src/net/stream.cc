@@ -151,10 +151,10 @@ Task<std::size_t> Stream::read_tls(std::span<char> into, Watchdog* watchdog) {
   }
 }
 
-Task<void> Stream::write_tls(std::string_view bytes, Watchdog* watchdog) {
+Task<void> Stream::write_tls(std::string_view bytes, bool more, Watchdog* watchdog) {
   while (!bytes.empty()) {
     if (!usable()) co_return std::unexpected(closed());
-    KR_CO_TRY(const Tls::Step step, tls_->write(bytes.data(), std::min(bytes.size(), kRecordsBytes)));
+    KR_CO_TRY(const Tls::Step step, tls_->write(bytes.data(), std::min(bytes.size(), kRecordsBytes), more));
     if (step.wants == Tls::Wants::kEnd) co_return fail(Code::kClosed, "TLS write: connection closed by peer");
     if (step.wants == Tls::Wants::kNothing) {
       bytes.remove_prefix(step.bytes);
@@ -179,8 +179,11 @@ Task<void> Stream::end(Watchdog* watchdog) {
 }
 
 Task<void> Stream::write_pieces(Pieces pieces, Watchdog* watchdog) {
-  for (const std::string_view piece : {pieces.first, pieces.second, pieces.third})
-    KR_CO_CHECK(co_await write_tls(piece, watchdog));
+  std::size_t left = pieces.first.size() + pieces.second.size() + pieces.third.size();
+  for (const std::string_view piece : {pieces.first, pieces.second, pieces.third}) {
+    left -= piece.size();
+    if (!piece.empty()) KR_CO_CHECK(co_await write_tls(piece, may_hold_back(left > 0 || pieces.more), watchdog));
+  }
   co_return Result<>{};
 }
 

@@ -53,7 +53,7 @@ class Stream {
   friend Task<void> write_all(Stream&, Pieces, Watchdog*);
   friend Task<void> send_file(Stream&, FilePool&, int, std::uint64_t, std::uint64_t, Watchdog*);
   Task<std::size_t> read_tls(std::span<char> into, Watchdog* watchdog);
-  Task<void> write_tls(std::string_view bytes, Watchdog* watchdog);
+  Task<void> write_tls(std::string_view bytes, bool more, Watchdog* watchdog);
   Task<void> write_pieces(Pieces pieces, Watchdog* watchdog);
   Task<void> send_file_tls(FilePool& pool, int fd, std::uint64_t offset, std::uint64_t length, Watchdog* watchdog);
   bool usable() const;

@@ -16,6 +16,7 @@
 #include "config/tls.h"
 #include "src/net/chain.h"
 #include "src/net/openssl.h"
+#include "src/net/tls_socket.h"
 #include "src/net/trust.h"
 
 namespace kraken::net {
@@ -51,7 +52,7 @@ Result<std::unique_ptr<Tls>> Tls::make(const TlsClient& client, int fd, const st
                                               : SSL_set1_host(ssl, name.c_str()) == 1 &&
                                                     SSL_set_tlsext_host_name(ssl, name.c_str()) == 1;  // NOLINT
   if (!named) return fail(Code::kInvalidArgument, "TLS: invalid server name \"{}\"", name);
-  if (SSL_set_fd(ssl, fd) != 1) return fail(Code::kInternal, "TLS: {}", reason());
+  KR_CHECK(tls->attach(fd));
   tls->session_key_ = host;
   tls->offer_session(client, fd);
   return tls;
@@ -64,11 +65,22 @@ Result<std::unique_ptr<Tls>> Tls::make(const TlsServer& server, int fd, TlsVersi
   std::unique_ptr<Tls> tls(new Tls(ssl, {}, server.policy_));
   SSL_set_accept_state(ssl);
   if (versions == TlsVersions::kFrom13) SSL_set_min_proto_version(ssl, TLS1_3_VERSION);
-  if (SSL_set_fd(ssl, fd) != 1) return fail(Code::kInternal, "TLS: {}", reason());
+  KR_CHECK(tls->attach(fd));
   return tls;
 }
 
+Tls::Tls(SSL* ssl, std::string host, std::shared_ptr<const TlsPolicy> policy)
+    : ssl_(ssl), host_(std::move(host)), policy_(std::move(policy)) {}
+
 Tls::~Tls() { SSL_free(ssl_); }
+
+Result<> Tls::attach(int fd) {
+  socket_ = std::make_unique<TlsSocket>(fd);
+  BIO* const bio = socket_->new_bio();
+  if (bio == nullptr) return fail(Code::kInternal, "TLS: {}", reason());
+  SSL_set_bio(ssl_, bio, bio);
+  return {};
+}
 
 // Sessions are copied both ways, because OpenSSL invalidates that of a connection that closes without an alert.
 void Tls::offer_session(const TlsClient& client, int fd) {
@@ -101,8 +113,9 @@ bool Tls::is_resumed() const { return SSL_session_reused(ssl_) == 1; }
 
 // OpenSSL's errors are a queue of the thread, so each call clears it first and is asked at once.
 Result<Tls::Step> Tls::step(int result, const char* what) {
-  if (result > 0) return Step{.wants = Wants::kNothing, .bytes = static_cast<std::size_t>(result)};
   const int error = errno;
+  socket_->keep_unread();
+  if (result > 0) return Step{.wants = Wants::kNothing, .bytes = static_cast<std::size_t>(result)};
   switch (SSL_get_error(ssl_, result)) {
     case SSL_ERROR_WANT_READ:
       return Step{.wants = Wants::kRead, .bytes = 0};
@@ -166,21 +179,43 @@ Result<> Tls::check_peer() const {
 
 Result<Tls::Step> Tls::read(char* into, std::size_t bytes) {
   KR_CHECK(check_peer());
+  if (after_read_) return *after_read_;
   ERR_clear_error();
-  return step(SSL_read(ssl_, into, static_cast<int>(std::min<std::size_t>(bytes, INT_MAX))), "TLS read");
+  const int wanted = static_cast<int>(std::min<std::size_t>(bytes, INT_MAX));
+  socket_->expect(bytes);
+  int filled = 0;
+  int count = 0;
+  do {
+    count = SSL_read(ssl_, into + filled, wanted - filled);
+    filled += std::max(count, 0);
+    socket_->expect(static_cast<std::size_t>(wanted - filled));
+  } while (count > 0 && filled < wanted && socket_->has_unread());
+  auto last = step(count, "TLS read");
+  if (filled == 0) return last;
+  if (!last || last->wants == Wants::kEnd) after_read_ = std::move(last);
+  return Step{.wants = Wants::kNothing, .bytes = static_cast<std::size_t>(filled)};
 }
 
 Result<Tls::Step> Tls::peek() {
   KR_CHECK(check_peer());
+  if (after_read_) return *after_read_;
   char byte = 0;
   ERR_clear_error();
   return step(SSL_peek(ssl_, &byte, 1), "TLS read");
 }
 
-Result<Tls::Step> Tls::write(const char* from, std::size_t bytes) {
+Result<Tls::Step> Tls::write(const char* from, std::size_t bytes, bool more) {
   KR_CHECK(check_peer());
-  ERR_clear_error();
-  return step(SSL_write(ssl_, from, static_cast<int>(std::min<std::size_t>(bytes, INT_MAX))), "TLS write");
+  Result<Step> encrypted = Step{.wants = Wants::kNothing, .bytes = std::exchange(encrypted_, 0)};
+  if (encrypted->bytes == 0) {
+    ERR_clear_error();
+    encrypted = step(SSL_write(ssl_, from, static_cast<int>(socket_->gather(bytes))), "TLS write");
+  }
+  const int error = socket_->flush(more);
+  if (!encrypted || error == 0) return encrypted;
+  if (error != EAGAIN) return fail(Code::kClosed, "TLS write: {}", std::strerror(error));
+  encrypted_ = encrypted->bytes;
+  return Step{.wants = Wants::kWrite, .bytes = 0};
 }
 
 Result<Tls::Step> Tls::end() {

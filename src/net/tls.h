@@ -4,6 +4,7 @@
 // Threads: TlsClient and TlsServer any, constant; Tls the loop of its socket.
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,7 @@ struct ssl_session_st;
 namespace kraken::net {
 
 class Trust;
+class TlsSocket;
 struct PeerCertificate;
 
 struct TlsOptions {
@@ -130,7 +132,8 @@ class Tls {
   Result<Step> handshake();
   Result<Step> read(char* into, std::size_t bytes);
   /// What is repeated after a wait begins with the same bytes and is no shorter; it may lie elsewhere.
-  Result<Step> write(const char* from, std::size_t bytes);
+  /// `more`: further bytes follow at once.
+  Result<Step> write(const char* from, std::size_t bytes, bool more = false);
   /// As `read`, of one byte that stays where it is.
   Result<Step> peek();
   /// Says that nothing more will be written.
@@ -156,12 +159,15 @@ class Tls {
   /// For SSL_CTX_sess_set_new_cb.
   static int keep_session(ssl_st* ssl, ssl_session_st* session);
   void offer_session(const TlsClient& client, int fd);
-  Tls(ssl_st* ssl, std::string host, std::shared_ptr<const TlsPolicy> policy)
-      : ssl_(ssl), host_(std::move(host)), policy_(std::move(policy)) {}
+  Tls(ssl_st* ssl, std::string host, std::shared_ptr<const TlsPolicy> policy);
+  Result<> attach(int fd);
   Result<> check_peer() const;
   Result<Step> step(int result, const char* what);
   ssl_st* const ssl_;
-  const std::string host_;  // who was dialled; "": nobody, we are the server
+  std::unique_ptr<TlsSocket> socket_;
+  std::size_t encrypted_ = 0;               // bytes of a write whose records wait for the socket
+  std::optional<Result<Step>> after_read_;  // what ended the last read, which returned its bytes first
+  const std::string host_;                  // who was dialled; "": nobody, we are the server
   const std::shared_ptr<const TlsPolicy> policy_;
   std::shared_ptr<TlsSessions> sessions_;  // of a client
   std::string session_key_;
