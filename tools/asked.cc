@@ -7,6 +7,7 @@
 #include "tools/command.h"
 #include "tools/credentials.h"
 #include "tools/host_config.h"
+#include "tools/ports.h"
 
 namespace kraken::tools {
 namespace {
@@ -15,14 +16,6 @@ constexpr const char* kVariable = "KRAKEN_HOST";
 constexpr const char* kLoopback = "127.0.0.1";
 constexpr Duration kPatience = std::chrono::seconds(2);
 constexpr std::size_t kPlacesMax = 8;  // each may cost kPatience
-
-struct Ports {
-  std::uint16_t admin = 14002;
-  std::uint16_t proxy = 15000;
-  std::uint16_t agent = 16000;
-  std::uint16_t agent_api = 16002;
-  std::uint16_t balanced = 5000;
-};
 
 std::optional<std::string> process_environment(const std::string& name) {
   const char* value = std::getenv(name.c_str());
@@ -58,8 +51,7 @@ class Places {
     const auto login = std::ranges::find_if(
         logins_, [&](const Target& one) { return config::likeness(one.host, host) == config::Likeness::kSame; });
     const std::uint16_t saved = login == logins_.end() || login->port == ports_.admin ? std::uint16_t{0} : login->port;
-    // Another port than a node's own is a load balancer's, which has no admin port beside it.
-    const bool is_balancer = saved != ports_.proxy && saved != ports_.balanced;
+    const bool is_balancer = ports_.is_load_balancer(saved);
     if (saved != 0 && (asked_ == Asked::kPush || asked_ == Asked::kPull || (asked_ == Asked::kCatalog && is_balancer)))
       return add(host, saved);
     add(host, asked_ == Asked::kPush || asked_ == Asked::kPull ? ports_.proxy : ports_.admin);

@@ -6,6 +6,7 @@
 
 #include "src/api/messages.h"
 #include "src/api/teams.h"
+#include "storage/backend/layout.h"
 #include "tools/admin_session.h"
 
 namespace kraken::tools {
@@ -34,10 +35,10 @@ void translate_image_names(CLI::App& command) {
 }
 
 std::string with_pod_names(std::string text) {
-  static const RE2 with_port(R"(\bns--([a-z0-9.-]+)-(\d{2,5})/)");
-  static const RE2 without_port(R"(\bns--([a-z0-9.-]+)/)");
+  static const RE2 with_port(fmt::format(R"(\b{}([a-z0-9.-]+)-(\d{{2,5}})/)", backend::kUpstreamSelector));
+  static const RE2 without_port(fmt::format(R"(\b{}([a-z0-9.-]+)/)", backend::kUpstreamSelector));
   static const RE2 backend(R"((^|\s)~(registry|huggingface):)");
-  if (text.contains("ns--")) {
+  if (text.contains(backend::kUpstreamSelector)) {
     RE2::GlobalReplace(&text, with_port, R"(\1:\2/)");
     RE2::GlobalReplace(&text, without_port, R"(\1/)");
   }

@@ -8,6 +8,7 @@
 #include "src/base/json_fields.h"
 #include "src/tasks/stored_retention.h"
 #include "src/teams/messages.h"
+#include "tools/ports.h"
 
 namespace kraken::tools {
 namespace {
@@ -46,8 +47,6 @@ Json schema_of() {
 
 Json content_of(const char* type, Json schema) { return {{type, {{"schema", std::move(schema)}}}}; }
 
-constexpr int kRegistry = 5000, kAdmin = 14002;
-
 Json server(int port) {
   return {{"url", fmt::format("https://{{node}}:{}", port)}, {"variables", {{"node", {{"default", "localhost"}}}}}};
 }
@@ -80,7 +79,7 @@ class Document {
          {{"description", "An error, as one sentence"},
           {"content", content_of("text/plain", schema_of<std::string>())}}}};
     if (!route.ports.overlaps({api::kRegistryPort, api::kTeamsPort}))
-      operation["servers"] = Json::array({server(kAdmin)});
+      operation["servers"] = Json::array({server(Ports().admin)});
     std::string method(http::name_of(api::Request(route).method));
     std::ranges::transform(method, method.begin(), [](unsigned char c) { return std::tolower(c); });
     return paths[path][method] = std::move(operation);
@@ -130,7 +129,7 @@ std::string openapi_document() {
   const Json document{
       {"openapi", "3.1.0"},
       {"info", {{"title", "Kraken administration"}, {"version", build_version()}}},
-      {"servers", Json::array({server(kRegistry), server(kAdmin)})},
+      {"servers", Json::array({server(Ports().balanced), server(Ports().admin)})},
       {"security",
        Json::array({{{"password", Json::array()}}, {{"token", Json::array()}}, {{"certificate", Json::array()}}})},
       {"paths", all.paths},

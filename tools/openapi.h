@@ -1,5 +1,5 @@
 #pragma once
-// An OpenAPI description of the routes that teams automate, made from their declarations (src/api).
+// An OpenAPI description of the routes that teams automate, made from their declarations (src/api). Threads: any.
 
 #include <string>
 

@@ -1,5 +1,6 @@
 #pragma once
 // Whether a cluster has had team administrators, which decides what `admin` on a pattern in the configuration allows.
+// Threads: any.
 
 #include <cstdint>
 

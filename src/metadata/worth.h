@@ -1,6 +1,6 @@
 #pragma once
 // What the nodes' copies of a blob are worth (docs/design/content-model.md). Whatever removes, restores or reports a
-// copy asks this.
+// copy asks this. Threads: any.
 
 #include <cstdint>
 

@@ -76,7 +76,7 @@ std::string PullSecrets::why_closed(const Repository& repository) const {
   const bool is_closed =
       record ? record->is_private &&
                    (place == nullptr || (place->secret_check && upstream_of(*place, repository) != record->upstream))
-             : backends_ != nullptr && repository.str().starts_with("ns--") &&
+             : backends_ != nullptr && repository.str().starts_with(backend::kUpstreamSelector) &&
                    backends_->for_blobs(repository.str()) == nullptr;
   if (!is_closed) return {};
   return fmt::format(

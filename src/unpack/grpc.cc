@@ -8,6 +8,7 @@
 #include <memory>
 #include <vector>
 
+#include "http/url.h"
 #include "src/unpack/socket.h"
 
 namespace kraken::unpack {
@@ -21,18 +22,6 @@ std::string framed(const std::string& message) {
   std::string frame(1, '\0');
   for (int shift = 24; shift >= 0; shift -= 8) frame += static_cast<char>(message.size() >> shift);
   return frame + message;
-}
-
-std::string percent_decoded(std::string_view text) {
-  std::string plain;
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    unsigned char byte = 0;
-    const bool is_escape = text[at] == '%' && at + 2 < text.size() &&
-                           std::from_chars(&text[at + 1], &text[at + 2] + 1, byte, 16).ptr == &text[at + 2] + 1;
-    plain += is_escape ? static_cast<char>(byte) : text[at];
-    if (is_escape) at += 2;
-  }
-  return plain;
 }
 
 std::string_view view_of(const std::uint8_t* bytes, std::size_t size) {
@@ -95,7 +84,7 @@ class GrpcCall {
     if (status_.empty()) return fail(Code::kProtocol, "the response has no gRPC status");
     if (status_ != "0")
       return fail(status_ == kUnimplemented ? Code::kUnsupported : Code::kIo, "{}",
-                  message_.empty() ? "gRPC status " + status_ : percent_decoded(message_));
+                  message_.empty() ? "gRPC status " + status_ : http::path_unescape(message_).value_or(message_));
     std::string message = response_.substr(std::min(kPrefixBytes, response_.size()));
     if (framed(message) != response_) return fail(Code::kProtocol, "the response is not one uncompressed gRPC message");
     return message;

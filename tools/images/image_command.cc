@@ -16,6 +16,7 @@
 #include "tools/image_names.h"
 #include "tools/images/progress.h"
 #include "tools/images/registry_access.h"
+#include "tools/ports.h"
 
 namespace kraken::tools {
 namespace {
@@ -35,10 +36,11 @@ struct ImageName {
 
 /// For a host that was named without one: that of its login, as other clients assume, or else `usual`.
 std::uint16_t port_of(const std::string& host, std::uint16_t usual) {
-  constexpr std::uint16_t kAdminPort = 14002, kHttpsPort = 443;
+  constexpr std::uint16_t kHttpsPort = 443;
+  const Ports ports;
   if (config::is_loopback(host)) return usual;
-  if (const auto login = saved_login(host, 0); login && login->port != 0 && login->port != kAdminPort) {
-    const bool may_have_agent = usual == 16000 && (login->port == 5000 || login->port == 15000);  // a node's own ports
+  if (const auto login = saved_login(host, 0); login && login->port != 0 && login->port != ports.admin) {
+    const bool may_have_agent = usual == ports.agent && !ports.is_load_balancer(login->port);
     return may_have_agent ? usual : login->port;
   }
   return docker_login({host, kHttpsPort}) && !Caller().accepts({host, usual}, std::chrono::seconds(2)) ? kHttpsPort
@@ -48,7 +50,7 @@ std::uint16_t port_of(const std::string& host, std::uint16_t usual) {
 /// "127.0.0.1:15000/library/app:v1" or "...@sha256:<hex>"; the tag is `latest` where none is given. Where `host` (of
 /// --host) is given no host stands before the repository; "/library/app:v1" has one that is to be found.
 Result<ImageName> parse_image(const std::string& text, const std::string& host, Asked asked, bool may_be_model) {
-  const std::uint16_t default_port = asked == Asked::kPush ? 15000 : 16000;
+  const std::uint16_t default_port = asked == Asked::kPush ? Ports().proxy : Ports().agent;
   const std::size_t slash = host.empty() ? text.find('/') : text.starts_with("/") ? 0 : std::string::npos;
   if (slash == std::string::npos && host.empty()) {
     return fail(Code::kInvalidArgument, "\"{}\" is not host/repository:tag, for example 127.0.0.1:{}/library/app:v1",
@@ -86,15 +88,13 @@ Result<ImageName> parse_image(const std::string& text, const std::string& host, 
 
 /// Only where the registry has an agent's port; one whose API does not answer is not asked again.
 Progress::Look agents_word(const Target& registry) {
-  constexpr std::uint16_t kRegistryPort = 16000;
-  constexpr std::uint16_t kApiPort = 16002;
-  if (registry.port != kRegistryPort) return {};
+  if (registry.port != Ports().agent) return {};
   return [host = registry.host, caller = std::make_shared<Caller>(),
           answers = true](const std::string& blob) mutable -> Progress::Seen {
     if (!answers) return {};
     try {
-      const json said =
-          json::parse(caller->get(host, kApiPort, "/x/swarm?digest=" + blob, std::chrono::seconds(2)).value_or(""));
+      const json said = json::parse(
+          caller->get(host, Ports().agent_api, "/x/swarm?digest=" + blob, std::chrono::seconds(2)).value_or(""));
       for (const json& torrent : said.at("torrents")) {
         if (torrent.at("digest") != blob) continue;
         const double from_peers = torrent.at("bytes_from_peers");

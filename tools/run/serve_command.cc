@@ -14,6 +14,7 @@
 #include "src/base/file.h"
 #include "tools/caller.h"
 #include "tools/command.h"
+#include "tools/ports.h"
 #include "tools/run/signals.h"
 
 namespace kraken::tools {
@@ -24,7 +25,6 @@ using json = nlohmann::ordered_json;
 using namespace std::chrono_literals;
 
 constexpr const char* kLoopback = "127.0.0.1";
-constexpr std::uint16_t kAdminPort = 14002, kAgentApiPort = 16002;
 constexpr Duration kStartMax = 2min;
 
 struct ServeArguments {
@@ -159,13 +159,13 @@ Result<> serve(const ServeArguments& arguments) {
   block_stop_signals();
   KR_TRY(const fs::path data, data_directory(arguments.data));
   Caller caller;
-  for (const std::uint16_t port : {kAdminPort, kAgentApiPort})
+  for (const std::uint16_t port : {Ports().admin, Ports().agent_api})
     if (caller.accepts({kLoopback, port}, 1s))
       return fail(Code::kAlreadyExists,
                   "port {} is in use, probably by another Kraken on this machine; stop that one first", port);
   KR_CHECK(file::make_folders(data));
-  Daemon node(data, "node", kAdminPort);
-  Daemon agent(data, "agent", kAgentApiPort);
+  Daemon node(data, "node", Ports().admin);
+  Daemon agent(data, "agent", Ports().agent_api);
   KR_CHECK(node.start(node_settings(data, arguments)));
   KR_TRY(bool runs, node.wait_until_ready(caller));
   if (runs) {

@@ -1,5 +1,5 @@
 #pragma once
-// `kraken runtime unpack`, the process that holds the container runtime's socket (src/unpack).
+// `kraken runtime unpack`, the process that holds the container runtime's socket (src/unpack). Threads: the main one.
 
 #include "tools/command.h"
 
