@@ -162,7 +162,7 @@ net::Task<content::SourcePtr> Blobs::open(content::Checked checked, content::Rea
     pulls_.record_failure(digest, start, blob.error());
     co_return std::unexpected(std::move(blob).error());
   }
-  co_return pulls_.track(digest, start, is_cached, stream_of(permit.name(), digest, *std::move(blob)));
+  co_return pulls_.track(digest, start, is_cached, images_.observe(permit.name(), digest, stream_of(permit.name(), digest, *std::move(blob))));
 }
 
 net::Task<std::string> Blobs::read(content::Checked blob, std::uint64_t bytes_max) { return read_named(blob.permit.name(), blob.digest, bytes_max); }

@@ -3,12 +3,47 @@
 #include <algorithm>
 
 #include "src/base/log.h"
+#include "src/net/parallel.h"
 
 namespace kraken::agent {
 namespace {
 
 constexpr std::size_t kImagesMax = 32;
 constexpr Duration kLookupValid = std::chrono::minutes(1);
+constexpr std::size_t kFetchesAtOnce = 16;  // being started; the nodes limit how many run
+
+/// Reports once whether its client reads the whole blob.
+class Observed final : public content::Wrapper {
+ public:
+  Observed(content::SourcePtr inner, std::function<void(bool is_whole)> report)
+      : Wrapper(std::move(inner)), report_(std::move(report)) {}
+
+  Result<> select(http::Range range) override {
+    constexpr std::uint64_t kChunkBytesMax = 1 << 20;  // a lazy client's chunk may cover a small layer
+    if (range.length < size() || size() <= kChunkBytesMax) report(false);
+    return Wrapper::select(range);
+  }
+  net::Task<> expect(std::vector<http::Range> ranges) override {
+    report(false);
+    return Wrapper::expect(std::move(ranges));
+  }
+  net::Task<bool> is_slow() override {
+    report(true);
+    return Wrapper::is_slow();
+  }
+  net::Task<content::Slice> next(std::span<char> buffer) override {
+    report(true);
+    KR_CO_TRY(const content::Slice slice, co_await inner_->next(buffer));
+    co_return advance(slice);
+  }
+
+ private:
+  void report(bool is_whole) {
+    if (report_) std::exchange(report_, nullptr)(is_whole);
+  }
+
+  std::function<void(bool)> report_;
+};
 
 }  // namespace
 
@@ -27,7 +62,7 @@ void ImageLookup::begin(std::string ns, const Digest& digest, const Manifest& ma
       batch = std::make_shared<Batch>(ns, digest, content_max, is_content);
     batch->digests.push_back(blob.digest);
     batch->bytes += blob.size;
-    batch->is_unpacked |= !is_divided && blob.media_type.contains("tar");
+    if (!is_divided && blob.media_type.contains("tar")) batch->unpacked.push_back(blob.digest);
     if (blob.size > content_max) batch->layers.push_back(blob.digest);
     image.emplace(blob.digest, batch);
   }
@@ -42,12 +77,36 @@ std::optional<p2p::LayerPlace> ImageLookup::place_of(const std::string& ns, cons
   const std::scoped_lock lock(mutex_);
   for (const Image& image : images_) {
     const auto found = image.find(digest);
-    if (found == image.end() || found->second->ns != ns || !found->second->is_unpacked) continue;
+    if (found == image.end() || found->second->ns != ns || found->second->unpacked.empty()) continue;
     const Batch& batch = *found->second;
     return p2p::LayerPlace{batch.manifest,
                            static_cast<std::size_t>(std::ranges::find(batch.digests, digest) - batch.digests.begin())};
   }
   return std::nullopt;
+}
+
+content::SourcePtr ImageLookup::observe(const std::string& ns, const Digest& digest, content::SourcePtr source) {
+  const BatchPtr batch = batch_with(ns, digest);
+  if (!batch || !std::ranges::count(batch->unpacked, digest)) return source;
+  return std::make_unique<Observed>(std::move(source), std::bind_front(&ImageLookup::fetch_ahead, this, batch, digest));
+}
+
+/// A runtime that skips the layers before `read` has them already.
+void ImageLookup::fetch_ahead(const BatchPtr& batch, const Digest& read, bool is_whole) {
+  std::vector<Digest> later;
+  const std::scoped_lock lock(mutex_);
+  if (!is_whole) batch->cold.clear();
+  for (auto layer = std::ranges::find(batch->unpacked, read); layer != batch->unpacked.end(); ++layer)
+    if (batch->cold.erase(*layer) > 0 && *layer != read) later.push_back(*layer);
+  if (!later.empty()) scope_.spawn("agent.fetch_ahead", start_fetches(batch->ns, std::move(later)));
+}
+
+/// Asking for a blob's size starts its fetch. A failure shows when the client gets to that layer.
+net::Task<void> ImageLookup::start_fetches(std::string ns, std::vector<Digest> digests) {
+  std::vector<net::Task<TorrentInfo>> requests;
+  for (const Digest& digest : digests) requests.push_back(cluster_.describe(ns, digest, {.known = HashQuery::kNone}));
+  std::ignore = co_await net::parallel(std::move(requests), kFetchesAtOnce);
+  co_return Result<>{};
 }
 
 void ImageLookup::start(const BatchPtr& batch) {
@@ -63,6 +122,11 @@ void ImageLookup::start(const BatchPtr& batch) {
 net::Task<void> ImageLookup::look_up(BatchPtr batch) {
   auto blobs = co_await cluster_.look_up(batch->ns, batch->digests, batch->content_max);
   if (!blobs) log::debug("agent.lookup_failed", "error={}", blobs.error().to_string());
+  if (blobs) {
+    const std::scoped_lock lock(mutex_);
+    batch->cold.insert(batch->unpacked.begin(), batch->unpacked.end());
+    for (const Cluster::LookedUp& blob : *blobs) batch->cold.erase(blob.info.metainfo.digest);
+  }
   for (auto& [info, content] : std::move(blobs).value_or(std::vector<Cluster::LookedUp>())) {
     const MetaInfo& metainfo = info.metainfo;
     names_.record(batch->ns, metainfo.digest, {});

@@ -1,6 +1,7 @@
 #pragma once
 // ImageLookup: when a client gets a new manifest, one request fetches the metainfo of the image's missing blobs and
 // the content of the tiniest. No other layer is downloaded before the client asks: its runtime may have it already.
+// But once a client reads a whole layer, the nodes begin to fetch the later ones that they lack from their backend.
 //
 // A manifest with more blobs, such as a directory's, is divided into batches. Each is requested when a client first
 // needs one of its blobs, and a batch of small blobs brings their content. Threads: any loop.
@@ -9,10 +10,12 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 
 #include "src/agent/cluster/neighbours.h"
 #include "src/agent/names/named_blobs.h"
 #include "src/agent/sources/small_blobs.h"
+#include "src/content/source.h"
 #include "src/core/manifest.h"
 #include "src/p2p/download.h"
 
@@ -33,6 +36,8 @@ class ImageLookup {
   net::Task<std::optional<TorrentInfo>> take(std::string ns, Digest digest);
   /// In a recently requested image. The files of a model or directory have no order.
   std::optional<p2p::LayerPlace> place_of(const std::string& ns, const Digest& digest);
+  /// Returns the source of a client's blob, which tells how that client reads the image.
+  content::SourcePtr observe(const std::string& ns, const Digest& digest, content::SourcePtr source);
 
  private:
   struct Batch {
@@ -43,11 +48,12 @@ class ImageLookup {
     std::vector<Digest> digests = {};
     std::vector<Digest> layers = {};  // those of them to announce
     std::uint64_t bytes = 0;
-    bool is_unpacked = false;
+    std::vector<Digest> unpacked = {};  // those that a runtime unpacks, in order
     net::Latch answered{1};
     // Guarded by mutex_.
     std::optional<MonotonicTime> started = {};
     std::map<Digest, TorrentInfo> found = {};
+    std::set<Digest> cold = {};  // the nodes lack them, and have not been asked to fetch them
   };
   using BatchPtr = std::shared_ptr<Batch>;
   using Image = std::map<Digest, BatchPtr>;
@@ -56,6 +62,8 @@ class ImageLookup {
   void start(const BatchPtr& batch);
   net::Task<void> look_up(BatchPtr batch);
   net::Task<void> fetch_content(BatchPtr batch);
+  void fetch_ahead(const BatchPtr& batch, const Digest& read, bool is_whole);
+  net::Task<void> start_fetches(std::string ns, std::vector<Digest> digests);
   BatchPtr batch_with(const std::string& ns, const Digest& digest);
 
   Storage& storage_;
