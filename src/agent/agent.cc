@@ -120,7 +120,8 @@ PeerId peer_id(const config::AgentConfig& config, const net::ToldAddress& told) 
 
 p2p::SchedulerOptions peer_options(const config::AgentConfig& config, net::OwnAddress& own, const p2p::Admission& admission,
                                    std::shared_ptr<const net::Certificates> certificates, net::Loops& loops, HealthWatch& health) {
-  auto options = scheduler_options(config.scheduler);
+  p2p::SchedulerOptions options;
+  options.tuning = scheduler_tuning(config.scheduler);
   options.dialled_agent = [&health](const PeerInfo& peer, const Result<>& result) { health.dialled(peer.ip, peer.port, result); };
   options.loops = &loops;
   options.fills_in_background = config.agent.background_fill;
@@ -224,7 +225,7 @@ class Running final : public Agent {
   }
 
   void reload(const config::AgentConfig& config) override {
-    scope_.spawn("agent.reload", scheduler_.reconfigure(scheduler_options(config.scheduler)));
+    scope_.spawn("agent.reload", scheduler_.reconfigure(scheduler_tuning(config.scheduler)));
   }
 
   void read_certificates() override { certificates_->refresh(); }

@@ -136,7 +136,7 @@ net::Task<void> patch_scheduler(Api api, http::Exchange& exchange) {
   KR_CO_TRY(const auto body, co_await exchange.read_all(kConfigBytesMax));
   auto config = parse_scheduler_config(body);
   if (!config) co_return co_await api::reply_text(exchange, config.error().detail, 400);
-  KR_CO_CHECK(co_await api.scheduler->reconfigure(scheduler_options(*config)));
+  KR_CO_CHECK(co_await api.scheduler->reconfigure(scheduler_tuning(*config)));
   co_return co_await exchange.reply(200);
 }
 

@@ -9,8 +9,8 @@
 
 namespace kraken::agent {
 
-p2p::SchedulerOptions scheduler_options(const config::Scheduler& config) {
-  p2p::SchedulerOptions options;
+p2p::Tuning scheduler_tuning(const config::Scheduler& config) {
+  p2p::Tuning options;
   options.seeder_tti = config.seeder_tti;
   options.leecher_tti = config.leecher_tti;
   options.handshake_timeout = config.conn.handshake_timeout;

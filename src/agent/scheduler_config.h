@@ -9,7 +9,7 @@
 
 namespace kraken::agent {
 
-p2p::SchedulerOptions scheduler_options(const config::Scheduler& config);
+p2p::Tuning scheduler_tuning(const config::Scheduler& config);
 
 /// The whole configuration anew: what is not in the JSON has its default. Keys that mean nothing here are ignored, as
 /// stock ignores unknown ones. kInvalidArgument for what is no JSON object, or a value of another type.

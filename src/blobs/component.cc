@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "src/base/hex.h"
+#include "src/base/memory_limit.h"
 #include "src/base/rng.h"
 
 namespace kraken::blobs {
@@ -25,8 +26,9 @@ Resources::Resources(Options settings, const ring::CurrentRing& current_ring, bl
       store(files),
       metadata(client),
       peers(other_nodes),
-      ingest_pool(options.ingest_threads, options.ingest_queue, "ingest"),
-      file_pool(4, 4096, "blobs"),
+      large_buffers(std::make_shared<LargeBuffers>(LargeBuffers::count_for(options.threads, memory_limit()))),
+      ingest_pool(options.threads, options.ingest_queue, "ingest"),
+      file_pool(std::max<std::size_t>(options.threads, 4), 4096, "blobs"),
       metainfo_cache(options.metainfo_cache_bytes) {
   for (std::size_t i = 0; i < loops.size(); ++i) scopes.emplace_back(loops.at(i).executor());
 }

@@ -34,7 +34,7 @@ struct Resources : std::enable_shared_from_this<Resources> {
   metadata::Client& metadata;
   Peers& peers;
   JoinSwarm join_swarm;  // set before the first request; may be empty
-  const std::shared_ptr<LargeBuffers> large_buffers = std::make_shared<LargeBuffers>();
+  const std::shared_ptr<LargeBuffers> large_buffers;
   net::FilePool ingest_pool;
   net::FilePool file_pool;
   DigestLocks locks;

@@ -65,7 +65,7 @@ struct Options {
   Duration place_grace = std::chrono::milliseconds(500);  // at least, for the owners beyond the write quorum
   Duration place_patience = std::chrono::seconds(3);  // how long nodes that nobody reaches are asked again, while too few took it
   Duration fetch_wait = std::chrono::seconds(20);  // how long one call waits for a fetch; beyond: kPending
-  std::uint32_t ingest_threads = 2;                // hashing and writing of what comes in
+  std::size_t threads = 4;                         // that hash and write what comes in; as many again do other file work
   std::uint32_t ingest_queue = 4096;
   std::size_t buffer_bytes = 512u << 10;           // a span; a body that comes in has up to four such buffers of its own
   std::size_t metainfo_cache_bytes = 16u << 20;
@@ -82,10 +82,10 @@ class SwarmReader {
  public:
   virtual ~SwarmReader() = default;
   virtual const MetaInfo& metainfo() const = 0;
-  /// Downloads into this file, in any order. Call it before the two below.
-  virtual net::Task<void> start(int fd) = 0;
-  /// How many bytes the file has from `offset` on. 0 at the end; kDeadlineExceeded if none arrives within `timeout`.
-  virtual net::Task<std::uint64_t> readable(std::uint64_t offset, Duration timeout) = 0;
+  /// Downloads into the upload's file and midstate log, in any order. Call it before the two below.
+  virtual net::Task<void> start(const blob::Upload& into) = 0;
+  /// The pieces that follow those of the last call, at least one. kDeadlineExceeded if none arrives within `timeout`.
+  virtual net::Task<blob::VerifiedPieces> next(Duration timeout) = 0;
   /// Disconnects at once, so that this node can become the swarm's source. Nothing is written afterwards.
   virtual net::Task<void> leave() = 0;
 };

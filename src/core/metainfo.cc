@@ -115,6 +115,15 @@ void PieceSummer::update(std::string_view bytes) {
   }
 }
 
+void PieceSummer::add_piece(std::uint32_t sum, std::uint64_t bytes) {
+  KR_ASSERT(unit_bytes_ == 0 && bytes > 0);
+  bytes_ += bytes;
+  // Combining is linear, so units with the sum zero add nothing to the last one's.
+  units_.resize(units_.size() + bytes / kUnitBytes);
+  unit_bytes_ = bytes % kUnitBytes;
+  (unit_bytes_ == 0 ? units_.back() : unit_) = sum;
+}
+
 std::vector<std::uint32_t> PieceSummer::finish(std::uint64_t piece_length) const {
   KR_ASSERT(piece_length > 0 && (piece_length % kUnitBytes == 0 || (bytes_ <= kUnitBytes && piece_length >= bytes_)));
   std::vector<std::uint32_t> sums;

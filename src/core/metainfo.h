@@ -64,6 +64,8 @@ class PieceSummer {
   static constexpr std::uint64_t kUnitBytes = 32 * 1024;
   PieceSummer() = default;
   void update(std::string_view bytes);
+  /// A piece whose sum is known. REQUIRES: earlier pieces have the length that `finish` will get.
+  void add_piece(std::uint32_t sum, std::uint64_t bytes);
   std::uint64_t bytes() const { return bytes_; }
   /// Sums of pieces of this length. REQUIRES: piece_length is a positive multiple of kUnitBytes, or bytes() <= kUnitBytes
   /// and piece_length >= bytes().

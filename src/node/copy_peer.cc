@@ -12,13 +12,22 @@ class DownloadReader final : public blobs::SwarmReader {
       : scheduler_(scheduler), name_(std::move(name)), info_(std::move(info)) {}
 
   const MetaInfo& metainfo() const override { return info_.metainfo; }
-  net::Task<void> start(int fd) override {
-    KR_CO_TRY(auto file, p2p::window_over(info_, fd));
+  net::Task<void> start(const blob::Upload& into) override {
+    KR_CO_TRY(auto file, p2p::window_over(info_, into.fd(), into.midstate_log()));
     KR_CO_TRY(download_, co_await scheduler_.download_into(name_, info_, std::move(file)));
     co_return Result<>();
   }
-  net::Task<std::uint64_t> readable(std::uint64_t offset, Duration timeout) override {
-    return download_->readable(offset, timeout);
+  net::Task<blob::VerifiedPieces> next(Duration timeout) override {
+    KR_CO_TRY(const std::uint64_t readable, co_await download_->readable(offset_, timeout));
+    blob::VerifiedPieces verified;
+    for (const std::uint64_t end = offset_ + readable; offset_ < end; offset_ += verified.pieces.back().bytes) {
+      const std::uint32_t piece = metainfo().piece_at(offset_);
+      const auto sum = download_->checks().sum_of(piece);
+      if (!sum) co_return fail(Code::kCorrupt, "piece {} of {} is corrupt on disk", piece, metainfo().digest.str());
+      verified.pieces.push_back({metainfo().piece_bytes(piece), *sum});
+    }
+    if (offset_ == metainfo().length) verified.digest = metainfo().digest;
+    co_return verified;
   }
   net::Task<void> leave() override {
     if (download_) KR_CO_CHECK(co_await download_->cancel());
@@ -30,6 +39,7 @@ class DownloadReader final : public blobs::SwarmReader {
   const std::string name_;
   const TorrentInfo info_;
   std::shared_ptr<p2p::Download> download_;
+  std::uint64_t offset_ = 0;
 };
 
 }  // namespace
@@ -43,6 +53,7 @@ net::Task<std::unique_ptr<blobs::SwarmReader>> CopyPeer::join(p2p::Scheduler& sc
   // A poll fails for a lost blob. Its copy would stall and start another fetch, which would start more copies.
   if (info && !info->growth) info = co_await describe(name, digest, {.waits = true});
   if (!info) co_return fail(Code::kUnavailable, "{}", info.error().detail);
+  if (!info->is_hashed()) co_return fail(Code::kUnavailable, "no node has the piece hashes of {}", digest.str());
   co_return std::make_unique<DownloadReader>(scheduler, std::move(name), *std::move(info));
 }
 

@@ -21,7 +21,7 @@ class OriginTorrent final : public p2p::Torrent {
   Bitfield have() const override { return Bitfield(metainfo_->piece_count(), true); }
   bool finished() const override { return true; }
   blob::PieceChecks* checks() const override { return checks_.get(); }
-  const blob::MidstateLog* midstate_log() const override { return midstates_.get(); }
+  blob::MidstateLog* midstate_log() const override { return midstates_.get(); }
   void damaged(std::uint32_t) override { blobs_.replicas.damaged(blob_.digest); }
 
  private:
@@ -44,6 +44,7 @@ class SourceTorrent final : public p2p::Torrent {
   bool finished() const override { return false; }
   blob::PieceChecks* checks() const override { return nullptr; }
   std::shared_ptr<Midstates> midstates() const override { return blob_->upload->midstates(); }
+  blob::MidstateLog* midstate_log() const override { return blob_->upload->midstate_log().get(); }
   bool is_source() const override { return true; }
 
   net::Task<std::optional<std::uint32_t>> wait_for_pieces(std::uint32_t known) override {

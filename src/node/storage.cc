@@ -35,6 +35,7 @@ Result<void> Storage::open() {
            PieceLengths::make({{0, 4 * kMiB}, {16 * kMiB, kMiB}, {4 * kGiB, 4 * kMiB}, {20 * kGiB, 32 * kMiB}}));
     options.earlier_piece_lengths = {PieceLengths(), version_2};
   }
+  options.threads = config_.threads.file_count();
   options.uploads_max = config_.blobs.uploads_max;
   options.backends = external_.backends.get();
   options.meter = std::bind_front(&teams::Quotas::meter, &metadata_.teams->quotas);

@@ -7,16 +7,17 @@ namespace kraken::node {
 
 namespace {
 
-/// What may change while the node runs.
-void set_limits(p2p::SchedulerOptions& options, const config::Scheduler& scheduler) {
-  options.handshake_timeout = scheduler.conn.handshake_timeout;
-  options.seeder_tti = scheduler.seeder_tti;
-  options.swarm.connections_max = scheduler.connstate.max_open_conn;
-  if (!scheduler.conn.bandwidth.enable) return;
-  options.egress_bytes_per_second = scheduler.conn.bandwidth.egress_bits_per_sec / 8;
-  options.ingress_bytes_per_second = scheduler.conn.bandwidth.ingress_bits_per_sec / 8;
-  options.torrent_egress_bytes_per_second = scheduler.conn.bandwidth.torrent_egress_bits_per_sec / 8;
-  options.torrent_ingress_bytes_per_second = scheduler.conn.bandwidth.torrent_ingress_bits_per_sec / 8;
+p2p::Tuning tuning_of(const config::Scheduler& scheduler) {
+  p2p::Tuning tuning;
+  tuning.handshake_timeout = scheduler.conn.handshake_timeout;
+  tuning.seeder_tti = scheduler.seeder_tti;
+  tuning.swarm.connections_max = scheduler.connstate.max_open_conn;
+  if (!scheduler.conn.bandwidth.enable) return tuning;
+  tuning.egress_bytes_per_second = scheduler.conn.bandwidth.egress_bits_per_sec / 8;
+  tuning.ingress_bytes_per_second = scheduler.conn.bandwidth.ingress_bits_per_sec / 8;
+  tuning.torrent_egress_bytes_per_second = scheduler.conn.bandwidth.torrent_egress_bits_per_sec / 8;
+  tuning.torrent_ingress_bytes_per_second = scheduler.conn.bandwidth.torrent_ingress_bits_per_sec / 8;
+  return tuning;
 }
 
 }  // namespace
@@ -43,7 +44,7 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
   options.zone = Zone::named(config.node.zone);
   options.loops = runtime.loops.get();
   options.encryption = {.certificates = runtime.certificates, .is_on = config.p2p.encryption == "on"};
-  set_limits(options, config.origin.scheduler);
+  options.tuning = tuning_of(config.origin.scheduler);
   admission = std::make_unique<p2p::Admission>(
       runtime.certificates, [&runtime] { return p2p::Admission::Rule{.is_on = runtime.gate && runtime.checks_peers}; },
       metadata.blocks);
@@ -92,9 +93,7 @@ void Swarm::stop() {
 }
 
 net::Task<void> Swarm::reload(const config::NodeConfig& config) {
-  p2p::SchedulerOptions options;
-  set_limits(options, config.origin.scheduler);
-  return scheduler->reconfigure(std::move(options));
+  return scheduler->reconfigure(tuning_of(config.origin.scheduler));
 }
 
 }  // namespace kraken::node

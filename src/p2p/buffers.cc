@@ -2,6 +2,7 @@
 
 #include <sys/mman.h>
 
+#include <algorithm>
 #include <mutex>
 #include <vector>
 
@@ -20,6 +21,10 @@ struct BufferPool::State {
     for (char* data : free) ::munmap(data, kBufferBytes);
   }
 };
+
+std::size_t BufferPool::count_for(std::size_t loops, std::uint64_t memory_bytes) {
+  return std::clamp<std::uint64_t>(memory_bytes / 16 / kBufferBytes, 8, std::max<std::size_t>(48, 8 * loops));
+}
 
 BufferPool::BufferPool(std::size_t buffers_max) : state_(std::make_shared<State>()) { state_->max = buffers_max; }
 

@@ -1,8 +1,9 @@
 #pragma once
-// The buffers that received bytes pass through: a fixed number of 256 KiB, mapped when first needed and unmapped when
+// The buffers that received bytes pass through: a fixed number of 512 KiB, mapped when first needed and unmapped when
 // the load has gone, so that an idle agent is small. A buffer may be dropped on any thread; acquire belongs to one loop.
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <span>
 #include <utility>
@@ -15,7 +16,7 @@ class BufferPool {
   struct State;
 
  public:
-  static constexpr std::size_t kBufferBytes = 256 * 1024;
+  static constexpr std::size_t kBufferBytes = 512 * 1024;
 
   class Buffer {
    public:
@@ -33,6 +34,8 @@ class BufferPool {
     char* data_ = nullptr;
   };
 
+  /// A slow peer holds a buffer for long, so even one loop gets many. At most a sixteenth of the memory.
+  static std::size_t count_for(std::size_t loops, std::uint64_t memory_bytes);
   explicit BufferPool(std::size_t buffers_max);
   /// Waits while all are out.
   net::Task<Buffer> acquire();

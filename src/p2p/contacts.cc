@@ -6,6 +6,7 @@ namespace kraken::p2p {
 namespace {
 
 constexpr std::size_t kIdleConnectionsMax = 64;
+constexpr std::size_t kFewConnections = 16;
 constexpr std::size_t kAgentsMax = 64;
 constexpr Duration kLostFor = std::chrono::seconds(15);
 
@@ -30,8 +31,15 @@ std::optional<Contacts::Idle> Contacts::take(const PeerInfo& peer) {
   return taken;
 }
 
-void Contacts::close_idle(MonotonicTime kept_before) {
-  for (; !idle_.empty() && idle_.back().since < kept_before; idle_.pop_back()) idle_.back().wire->close();
+void Contacts::close_idle(MonotonicTime now) {
+  while (!idle_.empty() && now - idle_.back().since > (idle_.size() > kFewConnections ? kIdleMax : kFewIdleMax)) {
+    idle_.back().wire->close();
+    idle_.pop_back();
+  }
+}
+
+void Contacts::close_all() {
+  for (const Idle& idle : std::exchange(idle_, {})) idle.wire->close();
 }
 
 void Contacts::met(MonotonicTime now, PeerInfo peer, std::string ns) {

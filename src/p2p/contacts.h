@@ -20,8 +20,10 @@ struct Drain {
 
 class Contacts {
  public:
-  /// The accepting side waits longer, so that it is the dialler who closes.
+  /// How long connections stay idle. The accepting side waits longer, so that it is the dialler who closes.
   static constexpr Duration kIdleMax = std::chrono::seconds(60);
+  /// The same for the few that were used last, so that the next pull needs no TLS handshakes.
+  static constexpr Duration kFewIdleMax = std::chrono::minutes(30);
 
   struct Idle {
     PeerInfo peer;
@@ -33,7 +35,8 @@ class Contacts {
   void keep(MonotonicTime now, Idle idle);
   /// The connection that was used last, whose congestion window is probably the widest.
   std::optional<Idle> take(const PeerInfo& peer);
-  void close_idle(MonotonicTime kept_before);
+  void close_idle(MonotonicTime now);
+  void close_all();
 
   /// A handshake about a blob of `ns` was exchanged with this peer. Nodes are not listed.
   void met(MonotonicTime now, PeerInfo peer, std::string ns);

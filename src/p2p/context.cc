@@ -38,13 +38,13 @@ Metrics::Metrics()
                           {{"reason", std::string(name_of(static_cast<Breach>(i)))}});
 }
 
-Duration Part::delay(TokenBucket& bucket, std::uint64_t bytes) {
+Duration delay(TokenBucket& bucket, std::uint64_t bytes) {
   constexpr Duration kBurst =
       std::chrono::milliseconds(200);  // of an unused limit is made up for: pieces come in waves
   return std::max(bucket.take(now() - kBurst, bytes) - kBurst, Duration::zero());
 }
 
-net::Task<void> Part::pause(Duration delay) {
+net::Task<void> pause(Duration delay) {
   if (delay > Duration::zero()) co_return co_await net::sleep_for(delay);
   co_return Result<>{};
 }

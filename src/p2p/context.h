@@ -1,29 +1,18 @@
 #pragma once
-// What the parts of a Scheduler share. Each part owns its state, and reaches the others through their interfaces.
+// What every part of a Scheduler works with: threads, settings and counters. It leads to no other part.
 // Internal to src/p2p. Threads: the scheduler's loop.
 
 #include <array>
 
 #include "src/base/metrics.h"
+#include "src/base/token_bucket.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
 #include "src/net/scope.h"
-#include "src/p2p/scheduler.h"
-#include "src/p2p/session.h"
+#include "src/p2p/options.h"
+#include "src/p2p/protocol.h"
 
 namespace kraken::p2p {
-
-class Dialer;
-class Links;
-class Listener;
-class NodeFetcher;
-class PeerSearch;
-class Planner;
-class Receiver;
-class Sessions;
-class Tracking;
-class Uploader;
-class Verifier;
 
 struct Metrics {
   Metrics();
@@ -48,8 +37,10 @@ struct Metrics {
   std::array<metrics::Counter*, kBreachCount> breaches{};
 };
 
-using SessionPtr = std::shared_ptr<Session>;
-using LinkPtr = std::shared_ptr<Link>;
+inline MonotonicTime now() { return system_clock().monotonic(); }
+/// How long until a limit lets so many bytes pass.
+Duration delay(TokenBucket& bucket, std::uint64_t bytes);
+net::Task<void> pause(Duration delay);
 
 /// Runs a job on the pool, however long that is full.
 template <class Job>
@@ -62,67 +53,15 @@ auto run_patiently(net::FilePool& pool, Job job) -> decltype(pool.run(job)) {
 }
 
 struct Context {
+  std::size_t loop_count() const { return options.loops == nullptr ? 1 : options.loops->size(); }
+
   net::Loop& loop;
   net::FilePool& pool;
   SchedulerOptions options;
-  PieceStore& store;
-  Announcer* announcer;
-  struct {
-    Sessions* sessions;
-    Planner* planner;
-    Tracking* tracking;
-    Listener* listener;
-    Dialer* dialer;
-    PeerSearch* search;
-    Links* links;
-    Uploader* uploader;
-    Verifier* verifier;
-    Receiver* receiver;
-    NodeFetcher* fetcher;
-  } parts;
   Metrics counters{};
   SchedulerStats totals{};
-  bool stopped = false;
+  bool is_stopped = false;
   net::Scope scope{loop.executor()};  // stopped before any part is destroyed
 };
-
-class Part {
- public:
-  explicit Part(Context& context) : context_(context) {}
-  Part(const Part&) = delete;
-  Part& operator=(const Part&) = delete;
-
- protected:
-  static MonotonicTime now() { return system_clock().monotonic(); }
-  /// How long until a limit lets so many bytes pass.
-  static Duration delay(TokenBucket& bucket, std::uint64_t bytes);
-  static net::Task<void> pause(Duration delay);
-
-  Sessions& sessions() const { return *context_.parts.sessions; }
-  Planner& planner() const { return *context_.parts.planner; }
-  Tracking& tracking() const { return *context_.parts.tracking; }
-  Listener& listener() const { return *context_.parts.listener; }
-  Dialer& dialer() const { return *context_.parts.dialer; }
-  PeerSearch& search() const { return *context_.parts.search; }
-  Links& links() const { return *context_.parts.links; }
-  Uploader& uploader() const { return *context_.parts.uploader; }
-  Verifier& verifier() const { return *context_.parts.verifier; }
-  Receiver& receiver() const { return *context_.parts.receiver; }
-  NodeFetcher& fetcher() const { return *context_.parts.fetcher; }
-
-  Context& context_;
-  net::Loop& loop_ = context_.loop;
-  net::FilePool& pool_ = context_.pool;
-  const SchedulerOptions& options_ = context_.options;
-  PieceStore& store_ = context_.store;
-  Announcer* const announcer_ = context_.announcer;
-  Metrics& counters_ = context_.counters;
-  SchedulerStats& totals_ = context_.totals;
-  const bool& stopped_ = context_.stopped;
-  net::Scope& scope_ = context_.scope;
-};
-
-/// One more reader of the session (download.cc).
-std::shared_ptr<Download> add_reader(Context& context, SessionPtr session);
 
 }  // namespace kraken::p2p

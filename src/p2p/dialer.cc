@@ -2,8 +2,7 @@
 
 #include "src/base/log.h"
 #include "src/net/dial.h"
-#include "src/p2p/links.h"
-#include "src/p2p/sessions.h"
+#include "src/p2p/handshakes.h"
 
 namespace kraken::p2p {
 namespace {
@@ -39,15 +38,17 @@ net::Task<Dialer::Response> Dialer::exchange(PeerInfo peer, std::function<Handsh
   if (connection) {
     Handshake own = make(*connection->wire);
     own.neighbours.clear();  // only Uber Kraken reads them
-    frame = co_await net::with_deadline(options_.handshake_timeout, send_handshake(*connection, std::move(own)));
-    frame ? counters_.reused.add() : connection->wire->close();
+    frame = co_await net::with_deadline(context_.options.tuning.handshake_timeout,
+                                        send_handshake(*connection, std::move(own)));
+    frame ? context_.counters.reused.add() : connection->wire->close();
   }
   if (!frame && frame.error().code != Code::kCancelled) {
-    KR_CO_TRY(auto socket, co_await net::dial(peer.ip, peer.port, options_.handshake_timeout));
-    counters_.dialled.add();
+    KR_CO_TRY(auto socket, co_await net::dial(peer.ip, peer.port, context_.options.tuning.handshake_timeout));
+    context_.counters.dialled.add();
     const auto wire = std::make_shared<Wire>(std::move(socket));
-    KR_CO_CHECK(wire->move_to(links().loop_for_handshake()));
-    KR_CO_CHECK(links().note_denial(peer, co_await wire->run(options_.encryption.dialled(wire->stream(), peer))));
+    KR_CO_CHECK(wire->move_to(loop_for_handshake(context_)));
+    KR_CO_CHECK(
+        guard_.note_denial(peer, co_await wire->run(context_.options.encryption.dialled(wire->stream(), peer))));
     connection = {peer, wire};
     frame = co_await send_handshake(*connection, make(*wire));
   }
@@ -57,24 +58,25 @@ net::Task<Dialer::Response> Dialer::exchange(PeerInfo peer, std::function<Handsh
     co_return fail(Code::kNotFound, "the peer lacks the blob, or has enough connections");
   }
   if (const auto violation = check_response(message, peer)) {
-    links().breach(peer, *violation);
+    guard_.breach(peer, *violation);
     co_return fail(Code::kProtocol, "{}: {}", name_of(violation->breach), violation->detail);
   }
   co_return Response{*std::move(connection), std::get<Handshake>(*std::move(message))};
 }
 
 net::Task<void> Dialer::outbound(SessionPtr session, PeerInfo peer) {
-  const auto opened = co_await net::with_deadline(options_.handshake_timeout * 2, open_link(session, peer), "dial");
-  if (!peer.origin && options_.dialled_agent) options_.dialled_agent(peer, opened);
+  const auto opened =
+      co_await net::with_deadline(context_.options.tuning.handshake_timeout * 2, open_link(session, peer), "dial");
+  if (!peer.origin && context_.options.dialled_agent) context_.options.dialled_agent(peer, opened);
   if (opened) co_return opened;
-  if (opened.error().code != Code::kNotFound) counters_.dials_failed.add();
+  if (opened.error().code != Code::kNotFound) context_.counters.dials_failed.add();
   log::debug("p2p.dial_failed", "peer={} at={}:{} error={}", peer.peer_id.hex(), peer.ip, peer.port,
              opened.error().to_string());
   // A download may finish before its dial, which a seeder then refuses.
-  if (opened.error().code == Code::kNotFound && session->swarm.is_verified()) contacts_.met(now(), peer, session->ns);
-  if (session->failed) co_return Result<>{};
-  session->swarm.dial_failed(now(), peer.peer_id, failure_of(opened.error().code));
-  sessions().settle(session);
+  if (opened.error().code == Code::kNotFound && session->swarm().is_verified())
+    contacts_.met(now(), peer, session->ns());
+  if (session->failure()) co_return Result<>{};
+  session->steer().dial_failed(now(), peer.peer_id, failure_of(opened.error().code));
   co_return Result<>{};
 }
 
@@ -82,41 +84,41 @@ net::Task<void> Dialer::open_link(SessionPtr session, PeerInfo peer) {
   Bitfield shown;
   Handshake own;
   KR_CO_TRY(const auto response, co_await exchange(peer, [&](const Wire& wire) {
-              shown = session->swarm.have();
-              return own = links().handshake_of(*session, wire, true);
+              shown = session->swarm().have();
+              return own = handshake_of(context_.options, *session, wire, true);
             }));
   const auto& [connection, theirs] = response;
   auto bitfield = check(theirs, own.digest, own.infohash, shown.size());
   if (!bitfield) {
-    links().breach(peer, bitfield.error());
+    guard_.breach(peer, bitfield.error());
     co_return fail(Code::kProtocol, "{}: {}", name_of(bitfield.error().breach), bitfield.error().detail);
   }
-  KR_CO_TRY(const LinkPtr link, links().make_link(connection.wire, session, peer, theirs));
-  link->is_outgoing = true;
-  if (options_.admission != nullptr && options_.admission->is_on()) {
+  KR_CO_TRY(const LinkPtr link, links_.make_link(connection.wire, session, peer, theirs));
+  link->terms.is_outgoing = true;
+  if (guard_.is_on()) {
     // A peer that has everything takes nothing, and shows no capability. The tracker vouches for a node.
-    link->may_take = !bitfield->all();
-    if (link->may_take && !peer.origin) {
-      link->capability = theirs.capability;
+    link->terms.may_take = !bitfield->all();
+    if (link->terms.may_take && !peer.origin) {
+      link->terms.capability = theirs.capability;
       const auto admitted =
-          co_await links().admit(theirs.digest, {peer.peer_id, link->wire->remote_address()}, theirs.capability);
+          co_await guard_.admit(theirs.digest, {peer.peer_id, link->wire->remote_address()}, theirs.capability);
       if (!admitted) co_return fail(Code::kClosed, "the peer is not authorized to download the blob");
     }
   }
-  if (session->failed) co_return Result<>{};
-  if (link->is_reusable) contacts_.met(now(), peer, session->ns);
+  if (session->failure()) co_return Result<>{};
+  if (link->terms.is_reusable) contacts_.met(now(), peer, session->ns());
   const auto in_transit = static_cast<std::uint32_t>(connection.bytes_in_transit / session->metainfo().piece_length);
-  const bool is_kept =
-      session->swarm.connected(now(), link->id, peer, true, *std::move(bitfield),
-                               {link->wire->round_trip(), theirs.zone, theirs.requests_max, in_transit});
+  const bool is_kept = session->steer().connected(
+      now(), link->id, peer, true, *std::move(bitfield),
+      {link->wire->round_trip(), theirs.zone, theirs.requests_max, in_transit, receiver_.run_max(*link)});
   if (is_kept) {
     // What arrived during the handshake.
     for (std::uint32_t piece = 0; piece < shown.size(); ++piece)
-      if (session->swarm.have().test(piece) && !shown.test(piece)) links().queue(*link, AnnouncePiece{piece});
-    if (session->swarm.is_verified()) links().queue(*link, Complete{});
+      if (session->swarm().have().test(piece) && !shown.test(piece)) link->send(AnnouncePiece{piece});
+    if (session->swarm().is_verified()) link->send(Complete{});
   }
-  links().adopt(link);
-  if (!is_kept) links().release(link, in_transit);
+  links_.adopt(link);
+  if (!is_kept) links_.release(link, in_transit);
   co_return Result<>{};
 }
 

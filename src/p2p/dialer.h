@@ -1,14 +1,15 @@
 #pragma once
 // Opens a blob with a peer, on an idle connection if there is one.
-// A part of the scheduler (context.h).
+// A part of the scheduler (scheduler_impl.h).
 
-#include "src/p2p/context.h"
+#include "src/p2p/links.h"
 
 namespace kraken::p2p {
 
-class Dialer : Part {
+class Dialer {
  public:
-  using Part::Part;
+  Dialer(Context& context, Guard& guard, Contacts& contacts, const Receiver& receiver, Links& links)
+      : context_(context), guard_(guard), contacts_(contacts), receiver_(receiver), links_(links) {}
 
   struct Response {
     Contacts::Idle connection;
@@ -18,12 +19,15 @@ class Dialer : Part {
   /// Release.
   net::Task<Response> exchange(PeerInfo peer, std::function<Handshake(const Wire&)> make);
   net::Task<void> outbound(SessionPtr session, PeerInfo peer);
-  Contacts& contacts() { return contacts_; }
 
  private:
   net::Task<void> open_link(SessionPtr session, PeerInfo peer);
 
-  Contacts contacts_;
+  Context& context_;
+  Guard& guard_;
+  Contacts& contacts_;
+  const Receiver& receiver_;
+  Links& links_;
 };
 
 }  // namespace kraken::p2p

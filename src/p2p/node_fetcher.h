@@ -1,14 +1,16 @@
 #pragma once
 // Bytes from a node over HTTP: single pieces for a stalled download, small blobs, and clients' small ranges.
-// A part of the scheduler (context.h).
+// A part of the scheduler (scheduler_impl.h).
 
-#include "src/p2p/context.h"
+#include "src/p2p/receive.h"
+#include "src/p2p/sessions.h"
 
 namespace kraken::p2p {
 
-class NodeFetcher : Part {
+class NodeFetcher {
  public:
-  using Part::Part;
+  NodeFetcher(Context& context, Announcer* announcer, Sessions& sessions, Receiver& receiver)
+      : context_(context), announcer_(announcer), sessions_(sessions), receiver_(receiver) {}
 
   net::Task<void> fall_back(SessionPtr session, std::uint32_t piece);
   net::Task<std::string> fetch_range(SessionPtr session, ByteRange range);
@@ -21,6 +23,10 @@ class NodeFetcher : Part {
   net::Task<void> fetch_piece(SessionPtr session, std::uint32_t piece);
   net::Task<std::string> ask_node(SessionPtr session, ByteRange range);
 
+  Context& context_;
+  Announcer* const announcer_;
+  Sessions& sessions_;
+  Receiver& receiver_;
   net::Semaphore fetches_{4, 4096};  // each holds one piece in memory
 };
 

@@ -1,10 +1,7 @@
 #include "src/p2p/peer_search.h"
 
 #include "src/base/log.h"
-#include "src/p2p/dialer.h"
-#include "src/p2p/links.h"
-#include "src/p2p/sessions.h"
-#include "src/p2p/verifier.h"
+#include "src/p2p/handshakes.h"
 
 namespace kraken::p2p {
 namespace {
@@ -23,9 +20,9 @@ struct PeerSearch::Search {
 
 net::Task<void> PeerSearch::query(PeerInfo peer, std::shared_ptr<Search> search) {
   auto response =
-      co_await net::with_deadline(kQueryTimeout, dialer().exchange(peer, [&](const Wire&) { return search->query; }));
+      co_await net::with_deadline(kQueryTimeout, dialer_.exchange(peer, [&](const Wire&) { return search->query; }));
   if (response && response->handshake.metainfo && response->handshake.digest == search->query.digest) {
-    dialer().contacts().keep(now(), std::move(response->connection));
+    contacts_.keep(now(), std::move(response->connection));
     if (!search->metainfo) {
       search->metainfo = std::move(response->handshake.metainfo);
       search->holder = std::move(peer);
@@ -36,41 +33,33 @@ net::Task<void> PeerSearch::query(PeerInfo peer, std::shared_ptr<Search> search)
   co_return Result<>{};
 }
 
-net::Task<Message> PeerSearch::answer_query(Handshake query) {
-  const auto metainfo = co_await store_.describe(query.digest);
-  if (!metainfo || metainfo->piece_count() == 0 || metainfo->piece_count() > kQueryPiecesMax) co_return Release{};
-  Handshake response = links().handshake_for(query.digest);
-  response.metainfo = *metainfo;
-  co_return response;
-}
-
-net::Task<std::shared_ptr<Download>> PeerSearch::download_from_contacts(std::string ns, Digest digest) {
+net::Task<SessionPtr> PeerSearch::find_among_contacts(std::string ns, Digest digest) {
   const auto search = std::make_shared<Search>();
-  search->query = links().handshake_for(digest);
+  search->query = handshake_for(context_.options, digest);
   search->query.is_query = true;
   search->query.capability = announcer_->outage_capability(ns);
-  for (const PeerInfo& agent : dialer().contacts().agents()) {
-    if (verifier().suspects_of(digest).contains(agent.peer_id)) continue;
+  for (const PeerInfo& agent : contacts_.agents()) {
+    if (suspects_.of(digest).contains(agent.peer_id)) continue;
     ++search->pending;
-    scope_.spawn("p2p.query", query(agent, search));
+    context_.scope.spawn("p2p.query", query(agent, search));
   }
   while (!search->metainfo && search->pending > 0)
     KR_CO_CHECK(co_await search->changed.wait(search->changed.version(), 2 * kQueryTimeout));
   if (!search->metainfo) co_return fail(Code::kNotFound, "no known peer offers {}", digest.str());
   log::info("p2p.without_nodes", "digest={} peer={}", digest.str(), search->holder.ip);
   KR_CO_TRY(const SessionPtr session,
-            co_await sessions().session_for({std::move(ns), digest, true, TorrentInfo{*search->metainfo}}));
+            co_await sessions_.session_for({{std::move(ns), digest, true, TorrentInfo{*search->metainfo}}}));
   if (session->trusts_only_nodes())
     co_return fail(Code::kNotFound, "{} does not fit in the cache, so it cannot be verified", digest.str());
   turn_to(session, {search->holder});
-  co_return add_reader(context_, session);
+  co_return session;
 }
 
 void PeerSearch::turn_to(const SessionPtr& session, const std::vector<PeerInfo>& agents) {
-  if (options_.origin || session->trusts_only_nodes()) return;
-  if (session->capability.empty()) session->capability = announcer_->outage_capability(session->ns);
-  session->swarm.suggest(now(), agents);
-  sessions().settle(session);
+  if (context_.options.origin || session->trusts_only_nodes()) return;
+  if (session->announces.capability.empty())
+    session->announces.capability = announcer_->outage_capability(session->ns());
+  session->steer().suggest(now(), agents);
 }
 
 }  // namespace kraken::p2p

@@ -1,33 +1,44 @@
 #pragma once
-// Verifies one piece against the hashes from a node (src/core/torrent_info.h). Threads: any that may block.
+// Sums adjacent pieces as their bytes come, and verifies them: by the hashes from a node (src/core/torrent_info.h), or
+// else by their CRC-32. Threads: one at a time.
 
-#include "src/p2p/download.h"
-#include "src/p2p/piece_store.h"
+#include "src/p2p/session.h"
 
 namespace kraken::p2p {
 
 class PieceProof {
  public:
-  /// REQUIRES: `info` has the piece's hash.
-  PieceProof(const TorrentInfo& info, std::uint32_t piece, std::shared_ptr<Midstates> midstates);
+  /// On the scheduler's loop.
+  PieceProof(const Session& session, PieceRun run);
 
-  bool matches(std::string_view content) const;
-  /// The piece as it is in the blob's file.
-  Result<bool> matches_file(int fd) const;
+  /// REQUIRES: all but the last are whole spans.
+  void update(std::string_view bytes);
+  /// Once, after the last bytes.
+  bool matches();
+  /// Instead of both, for the pieces as they are in the blob's file. May block. REQUIRES: they have hashes.
+  Result<bool> matches_file();
+
+  /// After a match: stores the midstates, and marks the pieces. May block.
+  Result<> keep() const;
+  /// After a match: from now on the piece may be sent from the page cache.
+  void trust(std::uint32_t piece) const;
 
  private:
-  void begin(BlobHasher& hasher) const;
-  bool ends_well(BlobHasher& hasher) const;
+  std::span<const std::uint32_t> sums_of(std::uint32_t piece) const;
+  bool matches_sums() const;
 
-  std::shared_ptr<Midstates> midstates_;
-  std::uint64_t offset_;
-  std::uint64_t end_;
-  bool is_last_;
-  PieceHash before_;
-  PieceHash after_;
+  const std::shared_ptr<Torrent> torrent_;
+  const PieceRun run_;
+  const ByteRange range_;
+  std::uint64_t at_ = range_.offset;
+  std::vector<std::uint32_t> sums_;  // of each piece's units (blob::PieceChecks)
+  std::vector<Sha256State> states_;  // after each lane, if there is a log for them
+  std::optional<BlobHasher> hasher_;
+  PieceHash expected_{};
 };
 
-/// The bytes whose midstates are sent with a piece: the piece, or the span around a shorter one.
-ByteRange midstate_range(const MetaInfo& metainfo, std::uint32_t piece);
+ByteRange bytes_of(const MetaInfo& metainfo, PieceRun run);
+/// The bytes whose midstates are sent with a payload: its own, or the span around a shorter one.
+ByteRange midstate_range(ByteRange payload);
 
 }  // namespace kraken::p2p

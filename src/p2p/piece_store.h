@@ -34,7 +34,7 @@ class Torrent {
   /// Those that are known when it is opened.
   virtual std::shared_ptr<Midstates> midstates() const { return std::make_shared<Midstates>(); }
   /// Where further ones are stored, or null.
-  virtual const blob::MidstateLog* midstate_log() const { return nullptr; }
+  virtual blob::MidstateLog* midstate_log() const { return nullptr; }
   /// A piece that was to be given did not match its sum; the peer got an ERROR.
   virtual void damaged(std::uint32_t) {}
   /// The whole is this host's, its SHA-256 was checked: have() is all, and nothing below is called.
@@ -43,6 +43,7 @@ class Torrent {
   // Only where it was not finished:
   /// How many pieces the file may hold at a time (window.h). 0: the blob is kept whole.
   virtual std::uint32_t window() const { return 0; }
+  bool erases_pieces() const { return window() > 0 && window() < metainfo().piece_count(); }
   /// Whether something else fills the file, in order, for this host to be the source of a growing blob.
   virtual bool is_source() const { return false; }
   /// Of a source, on a loop: waits briefly for more than `known` pieces, and returns their number. nullopt: it has all,
@@ -52,8 +53,8 @@ class Torrent {
   virtual std::string capability() const { return {}; }
   /// Beside the blob, for as long as that is here.
   virtual Result<> keep_capability(const std::string&) { return {}; }
-  /// The piece has been written to fd and its sum matched; remembered across restarts.
-  virtual Result<> mark(std::uint32_t /*piece*/) { return {}; }
+  /// The pieces have been verified and written to fd; remembered across restarts.
+  virtual Result<> mark(std::uint32_t /*first*/, std::uint32_t /*count*/) { return {}; }
   /// All pieces are marked and the SHA-256 matched: the blob becomes this host's.
   virtual Result<> finish() { return {}; }
   /// Forgets it, file and metainfo.

@@ -4,6 +4,7 @@
 
 #include "src/base/assert.h"
 #include "src/p2p/p2p.pb.h"
+#include "src/p2p/swarm/options.h"
 
 namespace kraken::p2p {
 
@@ -115,12 +116,18 @@ std::string encode(const Message& message) {
                    out.mutable_piece_request()->set_index(to_wire(request.piece));
                    out.mutable_piece_request()->set_offset(to_wire(request.offset));
                    out.mutable_piece_request()->set_length(to_wire(request.length));
+                   out.mutable_piece_request()->set_joins(request.joins);
                  },
                  [&](const PiecePayload& payload) {
                    out.set_type(wire::Message::PIECE_PAYLOAD);
                    out.mutable_piece_payload()->set_index(to_wire(payload.piece));
                    out.mutable_piece_payload()->set_length(to_wire(payload.length));
-                   if (payload.midstates.size() <= kFrameBytesMax / 2) out.mutable_piece_payload()->set_midstates(payload.midstates);
+                   if (payload.midstates.size() <= kMidstatesBytesMax) out.mutable_piece_payload()->set_midstates(payload.midstates);
+                   out.mutable_piece_payload()->set_more_pieces(payload.count - 1);
+                 },
+                 [&](const MoreMidstates& more) {
+                   out.set_type(wire::Message::MIDSTATES);
+                   out.set_midstates(more.midstates);
                  },
                  [&](const AnnouncePiece& announce) {
                    out.set_type(wire::Message::ANNOUCE_PIECE);
@@ -168,7 +175,7 @@ Decoded<Message> decode(std::string_view frame) {
       if (!index) return std::unexpected(index.error());
       if (body.length() < 0 || body.offset() < 0)
         return violation(Breach::kBadLength, "request of {} bytes at {}", body.length(), body.offset());
-      return PieceRequest{*index, static_cast<std::uint32_t>(body.offset()), static_cast<std::uint32_t>(body.length())};
+      return PieceRequest{*index, static_cast<std::uint32_t>(body.offset()), static_cast<std::uint32_t>(body.length()), body.joins()};
     }
     case wire::Message::PIECE_PAYLOAD: {
       if (!in.has_piece_payload()) return missing();
@@ -177,7 +184,8 @@ Decoded<Message> decode(std::string_view frame) {
       if (!index) return std::unexpected(index.error());
       if (body.length() < 0 || body.offset() != 0)
         return violation(Breach::kBadLength, "payload of {} bytes at {}", body.length(), body.offset());
-      return PiecePayload{*index, static_cast<std::uint32_t>(body.length()), body.midstates()};
+      if (body.more_pieces() >= swarm::kRunPiecesMax) return violation(Breach::kBadLength, "payload of more than {} pieces", swarm::kRunPiecesMax);
+      return PiecePayload{*index, static_cast<std::uint32_t>(body.length()), body.midstates(), body.more_pieces() + 1};
     }
     case wire::Message::ANNOUCE_PIECE: {
       if (!in.has_announce_piece()) return missing();
@@ -199,6 +207,7 @@ Decoded<Message> decode(std::string_view frame) {
     }
     case wire::Message::COMPLETE: return Complete{};  // stock sends it without its body
     case wire::Message::RELEASE: return Release{};
+    case wire::Message::MIDSTATES: return MoreMidstates{in.midstates()};
     default: return Unknown{};
   }
 }
@@ -218,10 +227,11 @@ std::optional<Violation> check(const Message& message, const MetaInfo& metainfo)
                                                              request.offset, request.piece)};
           },
           [&](const PiecePayload& payload) -> std::optional<Violation> {
-            if (auto bad = bad_index(payload.piece)) return bad;
-            if (payload.length == metainfo.piece_bytes(payload.piece)) return std::nullopt;
-            return Violation{Breach::kBadLength, fmt::format("payload of {} bytes for piece {} of {}", payload.length,
-                                                             payload.piece, metainfo.piece_bytes(payload.piece))};
+            const std::uint32_t last = payload.run().end() - 1;
+            if (auto bad = bad_index(last)) return bad;
+            const std::uint64_t bytes = (payload.count - 1) * metainfo.piece_length + metainfo.piece_bytes(last);
+            if (payload.length == bytes && (payload.count == 1 || bytes <= swarm::kRunBytesMax)) return std::nullopt;
+            return Violation{Breach::kBadLength, fmt::format("payload of {} bytes for piece {} of {}", payload.length, payload.piece, bytes)};
           },
           [&](const AnnouncePiece& announce) { return bad_index(announce.piece); },
           [&](const CancelPiece& cancel) { return bad_index(cancel.piece); },

@@ -25,6 +25,7 @@ namespace kraken::p2p {
 /// Longer frames are refused, as stock does.
 inline constexpr std::size_t kFrameBytesMax = 32 * 1024;
 inline constexpr std::size_t kFrameHeadBytes = 4;
+inline constexpr std::size_t kMidstatesBytesMax = kFrameBytesMax / 2;  // in one frame
 inline constexpr std::uint32_t kQueryPiecesMax = 8000;  // their sums fit in a frame
 
 /// Stock's BITFIELD, the first message each way.
@@ -43,15 +44,29 @@ struct Handshake {
   bool is_query = false;           // asks only for the metainfo; infohash and bitfield mean nothing
   std::optional<MetaInfo> metainfo = std::nullopt;  // the response to that; at most kQueryPiecesMax pieces
 };
+/// Adjacent pieces.
+struct PieceRun {
+  std::uint32_t first = 0;
+  std::uint32_t count = 1;
+  std::uint32_t end() const { return first + count; }
+  friend bool operator==(const PieceRun&, const PieceRun&) = default;
+};
 struct PieceRequest {
   std::uint32_t piece = 0;
   std::uint32_t offset = 0;
   std::uint32_t length = 0;
+  bool joins = false;  // it may come in one payload with the piece before it
 };
 struct PiecePayload {
   std::uint32_t piece = 0;
   std::uint32_t length = 0;  // raw bytes follow
-  std::string midstates = {};  // Midstates::encode of them
+  std::string midstates = {};  // Midstates::encode of them; left out beyond kMidstatesBytesMax
+  std::uint32_t count = 1;     // pieces
+  PieceRun run() const { return {piece, count}; }
+};
+/// The beginning of the next payload's midstates, which do not fit its frame.
+struct MoreMidstates {
+  std::string midstates;
 };
 struct AnnouncePiece {
   std::uint32_t piece = 0;
@@ -69,7 +84,7 @@ struct Release {};
 /// A type that a later version may have: skipped.
 struct Unknown {};
 
-using Message = std::variant<Handshake, PieceRequest, PiecePayload, AnnouncePiece, CancelPiece, PieceError, Complete, Release, Unknown>;
+using Message = std::variant<Handshake, PieceRequest, PiecePayload, AnnouncePiece, CancelPiece, PieceError, Complete, Release, MoreMidstates, Unknown>;
 
 /// Why a connection is closed; the label `reason` of kr_p2p_protocol_violations_total.
 enum class Breach : std::uint8_t {

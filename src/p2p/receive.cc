@@ -1,115 +1,77 @@
+// A payload's way from the socket to the file. Each span is read into a buffer on the connection's loop, and summed and
+// hashed there while it is in that core's cache. The torrent's one writer only writes. It keeps the order, so what a
+// connection wrote before its piece was given to another never lands on that one's bytes. A connection reads its next
+// payload while the last one lands.
+
 #include "src/p2p/receive.h"
 
+#include <algorithm>
 #include <atomic>
-#include <vector>
 
 #include "src/base/file.h"
 #include "src/base/integrity.h"
-#include "src/base/log.h"
-#include "src/net/io.h"
+#include "src/base/memory_limit.h"
 #include "src/p2p/piece_proof.h"
-#include "src/p2p/links.h"
-#include "src/p2p/sessions.h"
-
-// A piece's way from the socket to the file: read into a buffer on the loop, summed and written by the torrent's one writer, for which up to
-// kJobsMax buffers of a connection wait. The piece's sum is put together from the buffers' sums. The writer keeps the order, so what a
-// connection wrote before its piece was given to another never lands on that one's bytes. A connection reads its next piece while the last
-// one lands: to wait there for another thread, once a piece, would cost a third of its rate. Pieces are hashed side by side, on any thread of
-// the pool.
 
 namespace kraken::p2p {
 
 using namespace std::chrono_literals;
 
+/// One payload, until its verdict.
 struct Receipt {
-  Receipt(const Session& session, std::uint32_t piece) : abandoned(session.abandoned.get_token()) {
-    if (session.is_hashed && piece < session.info.hashes_end()) proof.emplace(session.info, piece, session.midstates);
+  Receipt(const Session& session, PieceRun pieces, std::shared_ptr<DiskPace> pace)
+      : run(pieces),
+        range(bytes_of(session.metainfo(), run)),
+        torrent(session.torrent()),
+        disk(std::move(pace)),
+        abandoned(session.abandoned()),
+        proof(session, run) {}
+
+  void take(std::string_view span) {
+    proof.update(span);
+    taken += span.size();
+    if (taken == range.length) is_good = proof.matches();
   }
+  /// The last span of a wrong payload is not written.
+  bool is_bad() const { return taken == range.length && !is_good; }
 
-  /// What a failed session has queued must not keep a slow disk, and the pool, from its successor.
-  bool should_continue() const { return written && !abandoned.stop_requested(); }
-
+  const PieceRun run;
+  const ByteRange range;
+  const std::shared_ptr<Torrent> torrent;
+  const std::shared_ptr<DiskPace> disk;
   const std::stop_token abandoned;
-  std::optional<PieceProof> proof;  // none: the CRC-32 decides
-  // The writer's while anything is pending.
-  std::vector<std::uint32_t> sums;  // of the buffers, in order
-  std::uint32_t sum = 0;            // of all of them
-  Result<> written;
+  PieceProof proof;
+  std::uint64_t taken = 0;
   bool is_good = false;
+  bool is_wanted = true;  // no span was left out
+  Result<> written;       // the writer's while anything is pending
   std::atomic<std::uint32_t> pending{0};
-  std::atomic<bool> is_held_up{false};  // the connection waits for kJobsFew; else only the last buffer is worth waking the loop
+  std::atomic<bool> is_held_up{false};  // the connection waits for kJobsFew; else only the last span is worth waking the loop
   net::Event landed;
-  bool is_behind = false;  // earlier pieces are still landing, so another thread is worth waking for its hash
-  bool is_wanted = true;  // the loop's: no buffer was left out
 };
 
 namespace {
 
 constexpr std::uint32_t kJobsMax = 4;
-constexpr std::uint32_t kJobsFew = 2;  // from here on a connection that had to wait reads again
-constexpr std::size_t kLandingMax = 8;  // pieces of a connection
-constexpr std::uint64_t kWorthAThreadBytes = 128 * 1024;
+constexpr std::uint32_t kJobsFew = 2;   // from here on a connection that had to wait reads again
+constexpr std::size_t kLandingMax = 8;  // payloads of a connection
 constexpr Duration kDiskPatience = 1h;
-static_assert(BufferPool::kBufferBytes == blob::PieceChecks::kUnitBytes, "the sums of a piece's buffers are those of its units");
+static_assert(BufferPool::kBufferBytes == Midstates::kSpanBytes && BufferPool::kBufferBytes == swarm::kRunBytesMax);
 
-struct Chunk {
-  BufferPool::Buffer buffer;
-  std::size_t bytes = 0;
-  std::uint64_t file_offset = 0;
-  bool is_last = false;
-  std::uint32_t piece = 0;
-  std::shared_ptr<Torrent> torrent;
-  std::shared_ptr<Receipt> receipt;
-  std::shared_ptr<DiskPace> disk;
-};
-
-/// On the pool.
-Result<> write(const Chunk& chunk) {
-  Receipt& receipt = *chunk.receipt;
-  const std::string_view bytes(chunk.buffer.span().data(), chunk.bytes);
-  receipt.sum = crc32_combine(receipt.sum, receipt.sums.emplace_back(crc32(bytes)), bytes.size());
-  return chunk.disk->watch([&] { return file::write_at(chunk.torrent->fd(), bytes, chunk.file_offset); });
-}
-
-/// On the pool, after a piece's last buffer.
-Result<> verify(const Chunk& last) {
-  Receipt& receipt = *last.receipt;
-  Torrent& torrent = *last.torrent;
-  if (!receipt.proof) {
-    receipt.is_good = receipt.sum == torrent.metainfo().piece_sums[last.piece];
-  } else if (receipt.sums.size() == 1) {
-    receipt.is_good = receipt.proof->matches({last.buffer.span().data(), last.bytes});
-  } else {
-    KR_TRY(receipt.is_good, receipt.proof->matches_file(torrent.fd()));
-  }
-  return {};
-}
-
-/// On the writer, so that a blocked disk holds only one thread per blob.
-void finish(Chunk& chunk) {
-  Receipt& receipt = *chunk.receipt;
-  chunk.buffer = {};
-  if (receipt.is_good && receipt.should_continue()) receipt.written = chunk.disk->watch([&] { return chunk.torrent->mark(chunk.piece); });
-  if (const std::uint32_t left = --receipt.pending; left == 0 || (left == kJobsFew && receipt.is_held_up)) receipt.landed.notify();
-}
-
-/// False: the pool is full.
-bool post_chunk(const std::shared_ptr<net::Strand>& writer, net::FilePool& pool, const std::shared_ptr<Chunk>& chunk) {
-  ++chunk->receipt->pending;
-  const bool is_taken = writer->post([chunk, writer, &pool] {
-    Receipt& receipt = *chunk->receipt;
-    if (receipt.should_continue()) receipt.written = write(*chunk);
-    if (!chunk->is_last || !receipt.should_continue()) return finish(*chunk);
-    const auto verify_elsewhere = [chunk, writer] {
-      chunk->receipt->written = verify(*chunk);
-      if (!writer->post([chunk] { finish(*chunk); })) finish(*chunk);
+/// Hands the span that the receipt took last to the writer. False: the pool is full.
+bool post_span(net::Strand& writer, const std::shared_ptr<Receipt>& receipt, const std::shared_ptr<BufferPool::Buffer>& buffer, std::size_t bytes) {
+  ++receipt->pending;
+  const bool is_taken = writer.post([receipt, buffer, bytes, end = receipt->taken] {
+    const auto write = [&]() -> Result<> {
+      KR_CHECK(file::write_at(receipt->torrent->fd(), {buffer->span().data(), bytes}, receipt->range.offset + end - bytes));
+      return end == receipt->range.length ? receipt->proof.keep() : Result<>();
     };
-    const bool is_long = receipt.proof && receipt.is_behind && chunk->torrent->metainfo().piece_length >= kWorthAThreadBytes;
-    if (is_long && pool.post(verify_elsewhere)) return;
-    receipt.written = verify(*chunk);
-    finish(*chunk);
+    // What a failed session has queued must not keep a slow disk, and the pool, from its successor.
+    if (receipt->written && !receipt->abandoned.stop_requested()) receipt->written = receipt->disk->watch(write);
+    *buffer = {};
+    if (const std::uint32_t left = --receipt->pending; left == 0 || (left == kJobsFew && receipt->is_held_up)) receipt->landed.notify();
   });
-  if (!is_taken) --chunk->receipt->pending;
+  if (!is_taken) --receipt->pending;
   return is_taken;
 }
 
@@ -122,130 +84,154 @@ net::Task<void> until_landed(std::shared_ptr<Receipt> receipt, std::uint32_t pen
   }
 }
 
+/// False if another connection has taken one of the pieces over.
+bool may_write(const Link& link, PieceRun run) {
+  for (std::uint32_t piece = run.first; piece < run.end(); ++piece)
+    if (!link.session->swarm().may_write(link.id, piece)) return false;
+  return !link.session->failure();
+}
+
 }  // namespace
 
-net::Task<void> Receiver::read_chunk(LinkPtr link, std::span<char> into) {
+Receiver::Receiver(Context& context, Guard& guard)
+    : context_(context), guard_(guard), buffers_(BufferPool::count_for(context.loop_count(), memory_limit())) {}
+
+std::optional<Violation> Receiver::expect(Link& link, const MoreMidstates& message) {
+  link.receiving.midstates += message.midstates;
+  const std::uint64_t spans = link.session->metainfo().piece_length / Midstates::kSpanBytes + 1;
+  if (link.receiving.midstates.size() <= spans * Midstates::kBytes) return std::nullopt;
+  return Violation{Breach::kBadLength, "more midstates than a piece has"};
+}
+
+net::Task<void> Receiver::read_span(LinkPtr link, Receipt& receipt, std::span<char> into) {
+  const auto take = [&receipt, is_wanted = receipt.is_wanted, span = std::string_view(into.data(), into.size())] {
+    if (is_wanted) receipt.take(span);
+  };
   while (!into.empty()) {
-    KR_CO_TRY(const auto n, co_await link->wire->read_payload(into));
-    into = into.subspan(n);
-    const MonotonicTime time = now();
-    link->session->swarm.payload_progress(time, link->id);
-    link->session->moved_at.store(time, std::memory_order_relaxed);
+    KR_CO_TRY(const auto count, co_await link->wire->read_payload(into, take));
+    into = into.subspan(count);
+    link->session->bytes_arrived(link->id);
   }
   co_return Result<>{};
 }
 
 net::Task<std::optional<Violation>> Receiver::receive(LinkPtr link, PiecePayload payload) {
-  const SessionPtr session = link->session;
-  const std::uint32_t piece = payload.piece;
+  Session& session = *link->session;
+  const PieceRun run = payload.run();
   // Else the verdict on the first bytes would be taken for one on these.
-  if (link->landing.contains(piece)) KR_CO_CHECK(co_await until_judged(link));
-  const auto verdict = session->swarm.payload_begins(now(), link->id, piece);
-  if (!verdict) co_return Violation{Breach::kUnasked, fmt::format("unrequested payload for piece {}", piece)};
-  sessions().settle(session);
-  const auto receipt = std::make_shared<Receipt>(*session, piece);
-  receipt->is_wanted = *verdict == swarm::Payload::kTake;
-  receipt->is_behind = std::ranges::any_of(session->links, [](const auto& entry) { return !entry.second->landing.empty(); });
-  const std::uint64_t start = session->metainfo().piece_offset(piece);
-  const ByteRange hinted = midstate_range(session->metainfo(), piece);
-  if (receipt->is_wanted) session->midstates->decode(hinted.offset, hinted.length, payload.midstates);
-  for (std::uint64_t offset = 0; offset < payload.length;) {
-    const std::size_t bytes = static_cast<std::size_t>(std::min<std::uint64_t>(payload.length - offset, BufferPool::kBufferBytes));
+  const auto overlaps = [run](PieceRun other) { return other.first < run.end() && run.first < other.end(); };
+  if (std::ranges::any_of(link->receiving.landing, overlaps)) KR_CO_CHECK(co_await until_judged(link));
+  for (std::uint32_t piece = run.first; piece < run.end(); ++piece) {
+    if (!session.steer().payload_begins(now(), link->id, piece))
+      co_return Violation{Breach::kUnasked, fmt::format("unrequested payload for piece {}", piece)};
+  }
+  const auto receipt = std::make_shared<Receipt>(session, run, disk_);
+  receipt->is_wanted = may_write(*link, run);
+  const std::string midstates = std::exchange(link->receiving.midstates, {}) + payload.midstates;
+  const ByteRange hinted = midstate_range(receipt->range);
+  if (receipt->is_wanted) session.midstates()->decode(hinted.offset, hinted.length, midstates);
+  for (std::uint64_t left = payload.length; left > 0;) {
+    const std::size_t bytes = std::min<std::uint64_t>(left, BufferPool::kBufferBytes);
     if (receipt->pending == kJobsMax) KR_CO_CHECK(co_await until_landed(receipt, kJobsFew));
-    // Without a buffer, which other torrents may need.
-    KR_CO_CHECK(co_await throttle(session.get(), bytes));
-    KR_CO_TRY(auto buffer, co_await buffers_.acquire());
-    const auto span = buffer.span().first(bytes);
-    KR_CO_CHECK(co_await read_chunk(link, span));
-    const auto chunk = std::make_shared<Chunk>(Chunk{std::move(buffer), bytes, start + offset, offset + bytes == payload.length, piece, session->torrent, receipt, disk_});
+    KR_CO_CHECK(co_await throttle(&session, bytes));  // without a buffer, which other torrents may need
+    const auto buffer = std::make_shared<BufferPool::Buffer>();
+    KR_CO_TRY(*buffer, co_await buffers_.acquire());
+    KR_CO_CHECK(co_await read_span(link, *receipt, buffer->span().first(bytes)));
     for (;;) {
-      receipt->is_wanted = receipt->is_wanted && !session->failed && session->swarm.may_write(link->id, piece);
-      if (!receipt->is_wanted || post_chunk(session->writer, pool_, chunk)) break;
+      receipt->is_wanted = receipt->is_wanted && may_write(*link, run);
+      if (!receipt->is_wanted || receipt->is_bad() || post_span(*session.writer(), receipt, buffer, bytes)) break;
       KR_CO_CHECK(co_await net::sleep_for(2ms));
     }
-    offset += bytes;
+    left -= bytes;
   }
-  session->swarm.payload_ends(now(), link->id);
+  session.steer().payload_ends(now(), link->id);
+  session.steer().set_run_max(link->id, run_max(*link));
   KR_CO_CHECK(co_await until_judged(link, kLandingMax - 1));
-  link->landing.insert(piece);
-  scope_.spawn("p2p.land", land(link, payload, receipt));
+  link->receiving.landing.push_back(run);
+  context_.scope.spawn("p2p.land", land(link, receipt));
   co_return std::optional<Violation>{};
 }
 
 net::Task<void> Receiver::until_judged(LinkPtr link, std::size_t landing_max) {
-  while (link->landing.size() > landing_max && !link->closed) KR_CO_CHECK(co_await link->landed.wait(link->landed.version(), kDiskPatience));
+  Receiving& receiving = link->receiving;
+  while (receiving.landing.size() > landing_max && !link->is_closed)
+    KR_CO_CHECK(co_await receiving.landed.wait(receiving.landed.version(), kDiskPatience));
   co_return Result<>{};
 }
 
-net::Task<void> Receiver::land(LinkPtr link, PiecePayload payload, std::shared_ptr<Receipt> receipt) {
-  if (co_await until_landed(receipt, 0)) {
-    judge(link, payload, *receipt);
+net::Task<void> Receiver::land(LinkPtr link, std::shared_ptr<Receipt> receipt) {
+  if (const auto landed = co_await until_landed(receipt, 0)) {
+    judge(*link, *receipt);
   } else {
-    links().close(link);
+    link->session->fail(landed.error().within("writing a piece"));
   }
-  link->landing.erase(payload.piece);
-  link->landed.notify();
-  sessions().settle(link->session);
+  std::erase(link->receiving.landing, receipt->run);
+  link->receiving.landed.notify();
   co_return Result<>{};
 }
 
-void Receiver::judge(const LinkPtr& link, const PiecePayload& payload, const Receipt& receipt) {
-  const SessionPtr session = link->session;
-  const std::uint32_t piece = payload.piece;
-  if (!receipt.written) return sessions().fail_session(session, receipt.written.error().within("writing a piece"));
-  if (!receipt.is_wanted || session->failed || !session->swarm.may_write(link->id, piece)) {
-    session->swarm.payload_dropped(now(), link->id, piece);
-    ++totals_.discarded_pieces;
-    counters_.discarded.add();
+void Receiver::judge(Link& link, const Receipt& receipt) {
+  Session& session = *link.session;
+  const PieceRun run = receipt.run;
+  if (!receipt.written) return session.fail(receipt.written.error().within("writing a piece"));
+  if (!receipt.is_wanted || !may_write(link, run)) {
+    for (std::uint32_t piece = run.first; piece < run.end(); ++piece) session.steer().payload_dropped(now(), link.id, piece);
+    context_.totals.discarded_pieces += run.count;
+    context_.counters.discarded.add(run.count);
     return;
   }
-  const PeerInfo& peer = link->peer;
+  const PeerInfo& peer = link.terms.peer;
   if (!receipt.is_good) {
-    ++totals_.bad_pieces;
+    ++context_.totals.bad_pieces;
     integrity_failures("piece").add();
-    counters_.bad_pieces.add();
-    session->swarm.piece_bad(now(), link->id, piece);  // which closes it
-    return links().breach(peer, {Breach::kBadPiece, fmt::format("checksum mismatch in piece {}", piece)});
+    context_.counters.bad_pieces.add();
+    session.steer().piece_bad(now(), link.id, run.first);  // which closes it
+    return guard_.breach(peer, {Breach::kBadPiece, fmt::format("checksum mismatch in piece {}", run.first)});
   }
-  count_received(*session, peer.origin, payload.length);
-  link->bytes_from += payload.length;
-  if (link->crosses_zones) counters_.across_zones.add(payload.length);
-  if (!peer.origin) session->contributors.insert(peer.peer_id);
-  session->has_unproven_pieces |= !peer.origin;
-  session->torrent->checks()->arrived(piece, receipt.sums);
-  session->swarm.piece_good(now(), link->id, piece);
-  sessions().note_progress(*session);
+  count_received(session, peer.origin, receipt.range.length);
+  link.receiving.bytes += receipt.range.length;
+  if (link.terms.crosses_zones) context_.counters.across_zones.add(static_cast<double>(receipt.range.length));
+  for (std::uint32_t piece = run.first; piece < run.end(); ++piece) receipt.proof.trust(piece);
+  session.pieces_arrived(peer, link.id, run);
 }
 
 net::Task<void> Receiver::store_piece(SessionPtr session, std::uint32_t piece, std::string_view content) {
-  const auto receipt = std::make_shared<Receipt>(*session, piece);
-  for (std::uint64_t offset = session->metainfo().piece_offset(piece); !content.empty();) {
+  const auto receipt = std::make_shared<Receipt>(*session, PieceRun{piece, 1}, disk_);
+  if (content.size() != receipt->range.length) content = {};
+  while (!content.empty()) {
     if (receipt->pending == kJobsMax) KR_CO_CHECK(co_await until_landed(receipt, kJobsFew));
-    KR_CO_TRY(auto buffer, co_await buffers_.acquire());
-    const std::size_t bytes = content.copy(buffer.span().data(), BufferPool::kBufferBytes);
+    const auto buffer = std::make_shared<BufferPool::Buffer>();
+    KR_CO_TRY(*buffer, co_await buffers_.acquire());
+    const std::size_t bytes = content.copy(buffer->span().data(), BufferPool::kBufferBytes);
+    receipt->take(content.substr(0, bytes));
     content.remove_prefix(bytes);
-    const auto chunk = std::make_shared<Chunk>(Chunk{std::move(buffer), bytes, offset, content.empty(), piece, session->torrent, receipt, disk_});
-    while (!session->failed && !post_chunk(session->writer, pool_, chunk)) KR_CO_CHECK(co_await net::sleep_for(2ms));
-    offset += bytes;
+    while (!session->failure() && !receipt->is_bad() && !post_span(*session->writer(), receipt, buffer, bytes))
+      KR_CO_CHECK(co_await net::sleep_for(2ms));
+    KR_CO_CHECK(co_await net::yield());
   }
   KR_CO_CHECK(co_await until_landed(receipt, 0));
-  if (!receipt->written) sessions().fail_session(session, receipt->written.error().within("writing a piece"));
-  if (session->failed) co_return std::unexpected(*session->failed);
+  if (!receipt->written) session->fail(receipt->written.error().within("writing a piece"));
+  if (session->failure()) co_return std::unexpected(*session->failure());
   if (!receipt->is_good) co_return fail(Code::kCorrupt, "a node returned corrupt data");
-  session->torrent->checks()->arrived(piece, receipt->sums);
-  session->moved_at.store(now(), std::memory_order_relaxed);
+  receipt->proof.trust(piece);
   co_return Result<>{};
 }
 
 void Receiver::count_received(Session& session, bool from_origin, std::uint64_t bytes) {
-  (from_origin ? totals_.bytes_from_origins : totals_.bytes_from_peers) += bytes;
-  (from_origin ? counters_.from_origins : counters_.from_peers).add(static_cast<double>(bytes));
-  (from_origin ? session.bytes_from_origins : session.bytes_from_peers) += bytes;
+  (from_origin ? context_.totals.bytes_from_origins : context_.totals.bytes_from_peers) += bytes;
+  (from_origin ? context_.counters.from_origins : context_.counters.from_peers).add(static_cast<double>(bytes));
+  (from_origin ? session.traffic.bytes_from_origins : session.traffic.bytes_from_peers) += bytes;
+}
+
+std::uint32_t Receiver::run_max(const Link& link) const {
+  // Bytes that wait for a limit arrive at once, however slow it is.
+  if (!link.wire->is_fast() || ingress_.limited() || link.session->traffic.ingress.limited()) return 1;
+  return static_cast<std::uint32_t>(std::max<std::uint64_t>(swarm::kRunBytesMax / link.session->metainfo().piece_length, 1));
 }
 
 net::Task<void> Receiver::throttle(Session* session, std::uint64_t bytes) {
-  if (session != nullptr && session->ingress.limited()) KR_CO_CHECK(co_await pause(delay(session->ingress, bytes)));
-  co_return co_await pause(delay(ingress_, bytes));
+  if (session != nullptr && session->traffic.ingress.limited()) KR_CO_CHECK(co_await pause(delay(session->traffic.ingress, bytes)));
+  co_return ingress_.limited() ? co_await pause(delay(ingress_, bytes)) : Result<>{};
 }
 
 }  // namespace kraken::p2p

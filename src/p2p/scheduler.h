@@ -3,8 +3,8 @@
 // sendfile, for all torrents, as swarm::Swarm and swarm::Giver decide. Every download goes through it, whether its pieces come from
 // peers, from nodes over HTTP or from the disk.
 //
-// Threads: its state belongs to one loop; connections use all of `loops`; checking, hashing and file writing run on the pool. The public functions
-// may be called from any loop. Memory: received bytes pass through at most `buffers_max` buffers of 256 KiB; no piece
+// Threads: its state belongs to one loop; connections use all of `loops`; each sums and hashes what it receives, and files are written on the pool.
+// The public functions may be called from any loop. Memory: received bytes pass through a bounded number of buffers (buffers.h); no long piece
 // is ever held whole.
 
 #include <cstdint>
@@ -17,60 +17,17 @@
 #include "src/core/digest.h"
 #include "src/core/peer.h"
 #include "src/net/task.h"
-#include "src/p2p/admission.h"
 #include "src/p2p/announcer.h"
 #include "src/p2p/download.h"
-#include "src/p2p/encryption.h"
+#include "src/p2p/options.h"
 #include "src/p2p/piece_store.h"
-#include "src/p2p/swarm/giver.h"
-#include "src/p2p/swarm/swarm.h"
 
 namespace kraken::net {
 class FilePool;
-class ListenAddresses;
 class Loop;
-class Loops;
 }  // namespace kraken::net
 
 namespace kraken::p2p {
-
-struct SchedulerOptions {
-  std::string host = "127.0.0.1";   // what peers are told; empty while that is not known
-  net::ListenAddresses* listen = nullptr;  // to bind; null: `host` alone. Outlives the scheduler
-  std::uint16_t port = 0;           // 0: any, for tests
-  PeerId peer_id;
-  bool origin = false;
-  Zone zone;
-  swarm::Options swarm;
-  swarm::GiverOptions giver;
-  Duration handshake_timeout = std::chrono::seconds(5);
-  Duration seeder_tti = std::chrono::minutes(5);   // a complete torrent nobody asks for leaves memory (not the disk)
-  Duration leecher_tti = std::chrono::minutes(5);  // a download that gets nothing for so long fails
-  std::uint64_t egress_bytes_per_second = 0;       // 0: no limit
-  std::uint64_t ingress_bytes_per_second = 0;
-  std::uint64_t torrent_egress_bytes_per_second = 0;  // the same for each torrent
-  std::uint64_t torrent_ingress_bytes_per_second = 0;
-  std::uint32_t connections_max = 1024;            // of all torrents; beyond, inbound ones are closed silently
-  std::uint32_t buffers_max = 48;
-  const Admission* admission = nullptr;            // who may have pieces; null: whoever asks. Outlives the scheduler
-  std::function<void(const PeerInfo&, const Result<>&)> dialled_agent = nullptr;  // called on the scheduler's loop
-  net::Loops* loops = nullptr;                     // null: only the scheduler's own. Outlives the scheduler
-  Encryption encryption;
-  bool fills_in_background = true;                 // blobs of which only ranges were read
-  /// Of a node, which needs no tracker for it: a capability for this host at that local address.
-  std::function<std::string(const Digest& swarm, const std::string& address)> sign_capability;
-};
-
-struct SchedulerStats {
-  std::uint64_t torrents = 0;
-  std::uint64_t connections = 0;
-  std::uint64_t bytes_from_origins = 0;
-  std::uint64_t bytes_from_peers = 0;
-  std::uint64_t bytes_given = 0;
-  std::uint64_t pieces_given = 0;
-  std::uint64_t bad_pieces = 0;
-  std::uint64_t discarded_pieces = 0;
-};
 
 /// A torrent in memory, as it is now. Bytes count since it was opened, those of a neighbour since it was connected.
 struct TorrentStatus {
@@ -142,7 +99,7 @@ class Scheduler {
   /// This host is told under another address from now on. Connections under the old id end.
   net::Task<void> move(std::string host, PeerId peer_id);
   /// Stock's PATCH /x/config/scheduler replaces settings and drops all connections.
-  net::Task<void> reconfigure(SchedulerOptions options);
+  net::Task<void> reconfigure(Tuning tuning);
   net::Task<SchedulerOptions> options();
 
   struct Impl;  // internal to src/p2p

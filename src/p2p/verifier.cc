@@ -6,8 +6,6 @@
 #include "src/base/log.h"
 #include "src/net/parallel.h"
 #include "src/p2p/piece_proof.h"
-#include "src/p2p/planner.h"
-#include "src/p2p/sessions.h"
 
 namespace kraken::p2p {
 
@@ -18,7 +16,6 @@ namespace {
 constexpr std::uint64_t kWorthAJobBytes = 4 << 20;  // but for the end of a blob
 constexpr std::uint64_t kStepBytes = 8 << 20;       // then a job that waits for a thread gets this one
 constexpr std::uint64_t kJobBytesMax = 32 << 20;    // then a failed download or a backlog is noticed
-constexpr std::size_t kSuspectsMax = 64;            // blobs
 
 /// Reads [offset, offset + length) back into the hasher. What has left the page cache is compared as it comes back:
 /// readers may be sent it from there. kCorrupt if the disk gives other bytes than came.
@@ -39,7 +36,7 @@ Result<> find_damage(Torrent& torrent) {
 
 /// What has arrived, in whole spans until the blob is complete: midstates do not speed up a part of a span.
 std::uint64_t hashable_bytes(const Session& session) {
-  const std::uint64_t arrived = session.prefix_bytes;
+  const std::uint64_t arrived = session.prefix_bytes();
   return arrived == session.metainfo().length ? arrived : arrived - arrived % Midstates::kSpanBytes;
 }
 
@@ -47,8 +44,8 @@ std::uint64_t hashable_bytes(const Session& session) {
 /// still until the loop has time to ask for more.
 Result<> hash_on(BlobHasher& hasher, Session& session, std::uint64_t end, const net::FilePool& pool) {
   while (const std::uint64_t bytes = std::min(std::min(hashable_bytes(session), end) - hasher.bytes(), kStepBytes)) {
-    KR_CHECK(hash_range(hasher, *session.torrent, hasher.bytes(), bytes));
-    session.moved_at.store(system_clock().monotonic(), std::memory_order_relaxed);
+    KR_CHECK(hash_range(hasher, *session.torrent(), hasher.bytes(), bytes));
+    session.note_movement();
     if (pool.queued() > 0) break;
   }
   return {};
@@ -58,7 +55,7 @@ Result<> hash_on(BlobHasher& hasher, Session& session, std::uint64_t end, const 
 net::Task<void> hash_some(BlobHasher& hasher, Session& session, net::FilePool& pool, std::size_t threads) {
   std::vector<std::unique_ptr<BlobHasher>> forks;
   std::uint64_t at = hasher.bytes() + kStepBytes;
-  for (; forks.size() + 1 < threads && at + kStepBytes <= session.prefix_bytes; at += kStepBytes) {
+  for (; forks.size() + 1 < threads && at + kStepBytes <= session.prefix_bytes(); at += kStepBytes) {
     auto fork = hasher.fork(at);
     if (!fork) break;
     forks.push_back(std::move(fork));
@@ -80,89 +77,80 @@ net::Task<void> hash_some(BlobHasher& hasher, Session& session, net::FilePool& p
 
 net::Task<void> Verifier::hash_loop(SessionPtr session) {
   const MetaInfo& metainfo = session->metainfo();
-  const std::shared_ptr<Torrent> torrent = session->torrent;
-  BlobHasher hasher(session->midstates);
+  const std::shared_ptr<Torrent> torrent = session->torrent();
+  BlobHasher hasher(session->midstates());
   while (hasher.bytes() < metainfo.length) {
-    const auto seen = session->changed.version();
-    if (session->failed) co_return Result<>{};
-    if (session->prefix_bytes < std::min(hasher.bytes() + kWorthAJobBytes, metainfo.length)) {
-      const auto waited = co_await session->changed.wait(seen, 1h);
+    if (session->failure()) co_return Result<>{};
+    if (session->prefix_bytes() < std::min(hasher.bytes() + kWorthAJobBytes, metainfo.length)) {
+      const auto waited = co_await session->wait_for_change(1h);
       if (!waited && waited.error().code == Code::kCancelled) co_return Result<>{};
       continue;
     }
-    const auto done =
-        co_await hash_some(hasher, *session, pool_, options_.loops == nullptr ? 1 : options_.loops->size());
+    const auto done = co_await hash_some(hasher, *session, context_.pool, context_.loop_count());
     if (done) continue;
     if (done.error().code == Code::kOverloaded) {
       KR_CO_CHECK(co_await net::sleep_for(2ms));
     } else {
-      sessions().fail_session(session, done.error());
+      session->fail(done.error());
     }
   }
   // Every byte was hashed, so every piece is here.
   if (hasher.finish() == metainfo.digest) co_return co_await finish(session);
-  const auto intact = co_await run_patiently(pool_, [torrent] { return find_damage(*torrent); });
-  if (session->failed) co_return Result<>{};
+  const auto intact = co_await run_patiently(context_.pool, [torrent] { return find_damage(*torrent); });
+  if (session->failure()) co_return Result<>{};
   if (!intact) {
     // This host's disk did it, and no sender is to blame.
     log::error("p2p.damaged", "digest={} error={}", metainfo.digest.str(), intact.error().to_string());
-    sessions().fail_session(session, intact.error());
+    session->fail(intact.error());
     co_return Result<>{};
   }
-  log::warn("p2p.digest_mismatch", "digest={} senders={}", metainfo.digest.str(), session->contributors.size());
-  if (suspects_.size() >= kSuspectsMax) suspects_.erase(suspects_.begin());
-  suspects_[metainfo.digest].insert(session->contributors.begin(), session->contributors.end());
-  co_return co_await sessions().discard(
+  log::warn("p2p.digest_mismatch", "digest={} senders={}", metainfo.digest.str(),
+            session->verification.contributors.size());
+  suspects_.add(metainfo.digest, session->verification.contributors);
+  co_return co_await sessions_.discard(
       session, {Code::kDigestMismatch, fmt::format("digest mismatch in downloaded blob {}; the download was discarded",
                                                    metainfo.digest.str())});
 }
 
 net::Task<void> Verifier::check_loop(SessionPtr session) {
-  const std::size_t threads = options_.loops == nullptr ? 1 : options_.loops->size();
-  Bitfield& unchecked = session->unchecked;
-  while (!session->failed && !session->swarm.has_all()) {
+  const std::size_t threads = context_.loop_count();
+  const Bitfield& unchecked = session->verification.unchecked;
+  while (!session->failure() && !session->swarm().has_all()) {
     std::vector<net::Task<bool>> checks;
     for (std::uint32_t piece = unchecked.first_set(0);
-         piece < session->info.hashes_end() && checks.size() < 2 * threads; piece = unchecked.first_set(piece + 1)) {
-      checks.push_back(run_patiently(pool_,
-                                     [torrent = session->torrent, piece,
-                                      proof = PieceProof(session->info, piece, session->midstates)]() -> Result<bool> {
-                                       KR_CHECK(torrent->checks()->compare(torrent->fd(), piece));
-                                       return proof.matches_file(torrent->fd());
-                                     }));
+         piece < session->info().hashes_end() && checks.size() < 2 * threads; piece = unchecked.first_set(piece + 1)) {
+      checks.push_back(
+          run_patiently(context_.pool,
+                        [torrent = session->torrent(), piece,
+                         proof = std::make_shared<PieceProof>(*session, PieceRun{piece, 1})]() -> Result<bool> {
+                          KR_CHECK(torrent->checks()->compare(torrent->fd(), piece));
+                          return proof->matches_file();
+                        }));
     }
     if (checks.empty()) {
-      const auto waited = co_await session->changed.wait(session->changed.version(), 1h);
+      const auto waited = co_await session->wait_for_change(1h);
       if (!waited && waited.error().code == Code::kCancelled) co_return Result<>{};
       continue;
     }
     const auto results = co_await net::parallel(std::move(checks), threads);
-    for (const auto& is_good : results) {
-      const std::uint32_t piece = unchecked.first_set(0);
-      unchecked.set(piece, false);
-      if (is_good.value_or(false)) session->swarm.add_local(now(), piece);
-    }
-    session->moved_at.store(now(), std::memory_order_relaxed);
-    sessions().note_progress(*session);
-    planner().plan(session);
+    for (const auto& is_good : results) session->piece_checked(is_good.value_or(false));
+    planner_.plan(session);
   }
   co_return co_await finish(session);
 }
 
 net::Task<void> Verifier::finish(SessionPtr session) {
-  if (session->failed) co_return Result<>{};
-  const auto finished = co_await run_patiently(pool_, [torrent = session->torrent] { return torrent->finish(); });
-  if (session->failed) co_return Result<>{};
+  if (session->failure()) co_return Result<>{};
+  const auto finished =
+      co_await run_patiently(context_.pool, [torrent = session->torrent()] { return torrent->finish(); });
+  if (session->failure()) co_return Result<>{};
   if (!finished) {
-    sessions().fail_session(session, finished.error());
+    session->fail(finished.error());
     co_return Result<>{};
   }
-  suspects_.erase(session->name);
-  counters_.downloads_done.add();
-  session->swarm.verified(now());
-  session->used_at = now();
-  session->changed.notify();
-  sessions().settle(session);
+  suspects_.forget(session->name());
+  context_.counters.downloads_done.add();
+  session->verified();
   co_return Result<>{};
 }
 

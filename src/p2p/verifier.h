@@ -1,28 +1,31 @@
 #pragma once
 // From the pieces on disk to a verified blob. With piece hashes, only what an earlier download left has to be read.
 // Without them, the whole file is read back in order while later pieces arrive, and kept only if it matches. A part of
-// the scheduler (context.h).
+// the scheduler (scheduler_impl.h).
 
-#include "src/p2p/context.h"
+#include "src/p2p/planner.h"
+#include "src/p2p/sessions.h"
 
 namespace kraken::p2p {
 
-class Verifier : Part {
+class Verifier {
  public:
-  using Part::Part;
+  Verifier(Context& context, Suspects& suspects, Planner& planner, Sessions& sessions)
+      : context_(context), suspects_(suspects), planner_(planner), sessions_(sessions) {}
 
-  net::Task<void> hash_loop(SessionPtr session);
-  net::Task<void> check_loop(SessionPtr session);
-  /// Who sent pieces of a download of this blob that came out wrong.
-  std::set<PeerId> suspects_of(const Digest& digest) const {
-    return suspects_.contains(digest) ? suspects_.at(digest) : std::set<PeerId>();
+  net::Task<void> verify(const SessionPtr& session) {
+    return session->is_hashed() ? check_loop(session) : hash_loop(session);
   }
-  void forget_suspects(const Digest& digest) { suspects_.erase(digest); }
 
  private:
+  net::Task<void> hash_loop(SessionPtr session);
+  net::Task<void> check_loop(SessionPtr session);
   net::Task<void> finish(SessionPtr session);
 
-  std::map<Digest, std::set<PeerId>> suspects_;
+  Context& context_;
+  Suspects& suspects_;
+  Planner& planner_;
+  Sessions& sessions_;
 };
 
 }  // namespace kraken::p2p

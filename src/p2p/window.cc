@@ -10,18 +10,21 @@ namespace {
 
 class Window final : public Torrent {
  public:
-  Window(const TorrentInfo& info, UniqueFd fd, std::uint32_t pieces, std::shared_ptr<void> reservation)
+  Window(const TorrentInfo& info, UniqueFd fd, std::uint32_t pieces, std::shared_ptr<void> reservation,
+         std::shared_ptr<blob::MidstateLog> log = nullptr)
       : metainfo_(info.metainfo),
         infohash_(info.infohash()),
         pieces_(pieces),
         reservation_(std::move(reservation)),
-        fd_(std::move(fd)) {}
+        fd_(std::move(fd)),
+        log_(std::move(log)) {}
 
   const MetaInfo& metainfo() const override { return metainfo_; }
   const InfoHash& infohash() const override { return infohash_; }
   int fd() const override { return fd_.get(); }
   Bitfield have() const override { return Bitfield(metainfo_.piece_count()); }
   blob::PieceChecks* checks() const override { return &checks_; }
+  blob::MidstateLog* midstate_log() const override { return log_.get(); }
   bool finished() const override { return false; }
   std::uint32_t window() const override { return pieces_; }
 
@@ -31,6 +34,7 @@ class Window final : public Torrent {
   const std::uint32_t pieces_;
   const std::shared_ptr<void> reservation_;
   const UniqueFd fd_;
+  const std::shared_ptr<blob::MidstateLog> log_;
   mutable blob::PieceChecks checks_{metainfo_.length, metainfo_.piece_length};
 };
 
@@ -48,10 +52,10 @@ Result<std::shared_ptr<Torrent>> open_window(const TorrentInfo& info, const std:
   return window;
 }
 
-Result<std::shared_ptr<Torrent>> window_over(const TorrentInfo& info, int fd) {
+Result<std::shared_ptr<Torrent>> window_over(const TorrentInfo& info, int fd, std::shared_ptr<blob::MidstateLog> log) {
   UniqueFd own(::fcntl(fd, F_DUPFD_CLOEXEC, 0));
   if (!own) return fail_errno(errno, "duplicating a file descriptor");
-  return std::make_shared<Window>(info, std::move(own), kPiecesMax, nullptr);
+  return std::make_shared<Window>(info, std::move(own), kPiecesMax, nullptr, std::move(log));
 }
 
 Result<> erase_piece(const Torrent& window, std::uint32_t piece) {

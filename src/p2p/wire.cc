@@ -9,6 +9,8 @@
 #include <array>
 #include <cstring>
 
+#include "src/base/human.h"
+
 namespace kraken::p2p {
 namespace {
 
@@ -19,6 +21,17 @@ constexpr Duration kProgressEvery = std::chrono::milliseconds(20);
 // A peer that reads more slowly than this is disconnected.
 constexpr std::uint64_t kWriteBytesMin = 1 << 20;
 constexpr Duration kWriteTimeout = std::chrono::seconds(60);
+constexpr double kFastBytesPerSecond = 150e6;
+constexpr double kFastBytesMin = 384 * 1024;  // less may be a burst that a slow link allows
+constexpr double kRecentWeight = 15.0 / 16;
+
+/// Firewalls forget an idle connection without telling either side.
+void probe_while_idle(int fd) {
+  const auto set = [fd](int level, int option, int value) { ::setsockopt(fd, level, option, &value, sizeof value); };
+  set(SOL_SOCKET, SO_KEEPALIVE, 1);
+  set(IPPROTO_TCP, TCP_KEEPIDLE, 60);
+  set(IPPROTO_TCP, TCP_KEEPINTVL, 5);
+}
 
 }  // namespace
 
@@ -26,6 +39,7 @@ Wire::Wire(net::Socket socket) : stream_(std::move(socket)), fd_(stream_.socket(
   boost::system::error_code ignored;  // the first read reports it
   remote_address_ = stream_.socket().remote_endpoint(ignored).address().to_string();
   local_address_ = stream_.socket().local_endpoint(ignored).address().to_string();
+  probe_while_idle(fd_);
 }
 
 Result<> Wire::move_to(net::Loop& loop) {
@@ -77,29 +91,39 @@ net::Task<Decoded<Message>> Wire::read_message() {
   co_return decode(frame);
 }
 
-net::Task<std::size_t> Wire::read_payload(std::span<char> into) {
-  if (begin_ == end_) co_return co_await run(read_for_a_moment(into));
-  const std::size_t count = inbox_.copy(into.data(), std::min(into.size(), end_ - begin_), begin_);
-  begin_ += count;
-  co_return count;
+bool Wire::has_message() const {
+  if (end_ - begin_ < kFrameHeadBytes) return false;
+  const auto length = decode_frame_head({inbox_.data() + begin_, kFrameHeadBytes});
+  return length && end_ - begin_ >= kFrameHeadBytes + *length;
+}
+
+net::Task<std::size_t> Wire::read_payload(std::span<char> into, std::function<void()> when_full) {
+  return run(read_for_a_moment(into, std::move(when_full)));
 }
 
 /// Returns early so that the caller sees a slow peer's progress.
-net::Task<std::size_t> Wire::read_for_a_moment(std::span<char> into) {
-  const MonotonicTime until = system_clock().monotonic() + kProgressEvery;
-  std::size_t filled = 0;
-  int reads = 0;
-  do {
+net::Task<std::size_t> Wire::read_for_a_moment(std::span<char> into, std::function<void()> when_full) {
+  const MonotonicTime began = system_clock().monotonic();
+  std::size_t filled = inbox_.copy(into.data(), std::min(into.size(), end_ - begin_), begin_);
+  begin_ += filled;
+  Duration taken{};
+  for (int reads = 1; filled < into.size() && taken < kProgressEvery; ++reads) {
     const std::size_t missing = into.size() - filled;
     // TLS may have buffered most of a record, and returns nothing until it has all of it.
     const std::size_t expected = stream_.has_tls() ? missing - std::min(missing - 1, kTlsRecordBytes) : missing;
     // On a fast link the bytes are there already.
-    wake_at(std::min(expected, ++reads > 2 || stream_.has_tls() ? kWakeBytesMax : wake_bytes_));
+    wake_at(std::min(expected, reads > 2 ? kWakeBytesMax : wake_bytes_));
     KR_CO_TRY(const auto count, co_await net::read_some(stream_, into.subspan(filled)));
     filled += count;
-  } while (filled < into.size() && system_clock().monotonic() < until);
+    taken = system_clock().monotonic() - began;
+  }
+  recent_bytes_ = recent_bytes_ * kRecentWeight + static_cast<double>(filled);
+  recent_seconds_ = recent_seconds_ * kRecentWeight + in_seconds(taken);
+  if (filled == into.size()) when_full();
   co_return filled;
 }
+
+bool Wire::is_fast() const { return recent_bytes_ >= std::max(kFastBytesMin, recent_seconds_ * kFastBytesPerSecond); }
 
 net::Task<void> Wire::write(std::string bytes) { return run(write_here(std::move(bytes))); }
 

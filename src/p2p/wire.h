@@ -31,8 +31,12 @@ class Wire : public std::enable_shared_from_this<Wire> {
 
   /// The outer error is the connection's, the inner one the peer's.
   net::Task<Decoded<Message>> read_message();
-  /// At least one byte of the payload that follows a message.
-  net::Task<std::size_t> read_payload(std::span<char> into);
+  /// Whether `read_message` has a whole frame without reading.
+  bool has_message() const;
+  /// At least one byte of the payload that follows a message. If that fills `into`, `when_full` runs on the same loop.
+  net::Task<std::size_t> read_payload(std::span<char> into, std::function<void()> when_full);
+  /// Whether recent payloads came faster than a gigabit link could deliver them. For the reader.
+  bool is_fast() const;
   net::Task<void> write(std::string bytes);
   /// `head`, which may be empty, and then a range of the file.
   net::Task<void> send_file(std::string head, net::FilePool& pool, int fd, std::uint64_t offset, std::uint64_t bytes);
@@ -52,7 +56,7 @@ class Wire : public std::enable_shared_from_this<Wire> {
  private:
   void wake_at(std::size_t bytes);
   net::Task<void> fill(std::size_t bytes);
-  net::Task<std::size_t> read_for_a_moment(std::span<char> into);
+  net::Task<std::size_t> read_for_a_moment(std::span<char> into, std::function<void()> when_full);
   net::Task<void> write_here(std::string bytes);
   net::Task<void> send_file_here(std::string head, net::FilePool& pool, int fd, std::uint64_t offset,
                                  std::uint64_t bytes);
@@ -68,6 +72,9 @@ class Wire : public std::enable_shared_from_this<Wire> {
   std::string inbox_;
   std::size_t begin_ = 0;
   std::size_t end_ = 0;
+  // Of payloads. Each read counts for more than the one before.
+  double recent_bytes_ = 0;
+  double recent_seconds_ = 0;
 };
 
 }  // namespace kraken::p2p

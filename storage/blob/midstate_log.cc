@@ -9,11 +9,16 @@ namespace kraken::blob {
 namespace {
 
 constexpr std::size_t kRecordBytes = sizeof(Sha256State) + sizeof(std::uint32_t);
-constexpr std::size_t kBufferedRecords = 32;
+constexpr std::size_t kBufferedRecords = MidstateLog::kBlobBytesMin / Midstates::kLaneBytes;
 
 std::string record_of(std::uint64_t index, const Sha256State& state) {
   const std::string words = encode_hashes({&state, 1});
   return Writer().raw(words).u32(crc32(Writer().u64(index).raw(words).take())).take();
+}
+
+std::optional<Sha256State> state_in(std::uint64_t index, std::string_view record) {
+  const Sha256State state = decode_hashes(record).front();
+  return record == record_of(index, state) ? std::optional(state) : std::nullopt;
 }
 
 }  // namespace
@@ -28,9 +33,28 @@ void MidstateLog::append(const Sha256State& state) {
   if (buffer_.size() == kBufferedRecords * kRecordBytes) flush();
 }
 
+void MidstateLog::put(std::uint64_t offset, std::span<const Sha256State> states) {
+  const std::uint64_t first = offset / Midstates::kLaneBytes;
+  std::string records;
+  for (std::size_t i = 0; i < states.size(); ++i) records += record_of(first + i, states[i]);
+  const std::scoped_lock lock(mutex_);
+  write(records, first * kRecordBytes);
+}
+
+Result<Sha256State> MidstateLog::continue_at(std::uint64_t offset) {
+  KR_TRY(const Sha256State state, state_at(offset));
+  const std::scoped_lock lock(mutex_);
+  written_ = offset / Midstates::kLaneBytes * kRecordBytes;
+  return state;
+}
+
+void MidstateLog::write(std::string_view records, std::uint64_t at) {
+  if (!fd_) fd_ = file::open(temporary_, O_RDWR | O_CREAT | O_TRUNC).value_or(UniqueFd());
+  [[maybe_unused]] const auto stored = file::write_at(fd_.get(), records, at);
+}
+
 void MidstateLog::flush() {
-  if (written_ == 0) fd_ = file::open(temporary_, O_RDWR | O_CREAT | O_TRUNC).value_or(UniqueFd());
-  [[maybe_unused]] const auto stored = file::write_at(fd_.get(), buffer_, written_);
+  write(buffer_, written_);
   written_ += buffer_.size();
   buffer_.clear();
 }
@@ -42,20 +66,24 @@ void MidstateLog::keep_as(const std::filesystem::path& path) {
   if (::rename(temporary_.c_str(), path.c_str()) == 0) temporary_.clear();
 }
 
+std::string MidstateLog::read(std::uint64_t first_record, std::size_t count) const {
+  std::string records(count * kRecordBytes, '\0');
+  const std::uint64_t at = first_record * kRecordBytes;
+  const std::scoped_lock lock(mutex_);
+  if (fd_) std::ignore = file::read_at(fd_.get(), records, at);
+  const std::uint64_t from = std::max(at, written_);
+  if (from < at + records.size() && from - written_ < buffer_.size())
+    buffer_.copy(&records[from - at], at + records.size() - from, from - written_);
+  return records;
+}
+
 Result<Sha256State> MidstateLog::state_at(std::uint64_t offset) const {
   if (offset == 0) return BlobHasher(nullptr).state();
   const std::uint64_t index = offset / Midstates::kLaneBytes - 1;
-  const std::uint64_t at = index * kRecordBytes;
-  std::string record(kRecordBytes, '\0');
-  if (const std::scoped_lock lock(mutex_); at < written_) {
-    KR_CHECK(file::read_at(fd_.get(), record, at));
-  } else if (at - written_ < buffer_.size()) {
-    record = buffer_.substr(at - written_, kRecordBytes);
-  }
-  const Sha256State state = decode_hashes(record).front();
-  if (offset % Midstates::kLaneBytes != 0 || record != record_of(index, state))
+  const auto state = state_in(index, read(index, 1));
+  if (offset % Midstates::kLaneBytes != 0 || !state)
     return fail(Code::kCorrupt, "no valid midstate for offset {}", offset);
-  return state;
+  return *state;
 }
 
 Result<std::vector<PieceHash>> MidstateLog::hashes(const MetaInfo& metainfo, std::uint32_t first,
@@ -70,9 +98,13 @@ Result<std::vector<PieceHash>> MidstateLog::hashes(const MetaInfo& metainfo, std
 
 void MidstateLog::load(Midstates& into, std::uint64_t offset, std::uint64_t length) const {
   for (std::uint64_t span = offset / Midstates::kSpanBytes; span < (offset + length) / Midstates::kSpanBytes; ++span) {
-    Sha256Lanes lanes;
-    for (std::size_t lane = 0; lane < lanes.size(); ++lane) {
-      const auto state = state_at(span * Midstates::kSpanBytes + lane * Midstates::kLaneBytes);
+    Sha256Lanes lanes{BlobHasher(nullptr).state()};
+    const std::size_t known = span == 0 ? 1 : 0;  // the initial state has no record
+    const std::uint64_t first = span * lanes.size() + known - 1;
+    const std::string records = read(first, lanes.size() - known);
+    for (std::size_t lane = known; lane < lanes.size(); ++lane) {
+      const std::size_t i = lane - known;
+      const auto state = state_in(first + i, std::string_view(records).substr(i * kRecordBytes, kRecordBytes));
       if (!state) return;
       lanes[lane] = *state;
     }

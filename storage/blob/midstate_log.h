@@ -16,9 +16,11 @@ class MidstateLog {
  public:
   static constexpr std::string_view kSuffix = ".midstates";
 
-  /// An empty log. Its file is removed with it, unless it is kept. Blobs below 1 MiB get no file.
+  static constexpr std::uint64_t kBlobBytesMin = 1 << 20;
+
+  /// An empty log. Its file is removed with it, unless it is kept. Smaller blobs than the above get no file.
   explicit MidstateLog(std::filesystem::path temporary) : temporary_(std::move(temporary)) {}
-  /// An existing one, for reading.
+  /// In a file that the caller keeps.
   explicit MidstateLog(UniqueFd fd) : fd_(std::move(fd)), written_(UINT64_MAX) {}
   ~MidstateLog();
   MidstateLog(const MidstateLog&) = delete;
@@ -26,6 +28,10 @@ class MidstateLog {
 
   /// A write error only makes later reads fail.
   void append(const Sha256State& state);
+  /// The states after consecutive lanes, the first of which begins at `offset`. In any order, instead of `append`.
+  void put(std::uint64_t offset, std::span<const Sha256State> states);
+  /// Returns the state at `offset`, from which `append` then continues. REQUIRES: nothing was appended.
+  Result<Sha256State> continue_at(std::uint64_t offset);
   /// REQUIRES: the blob has matched its digest.
   void keep_as(const std::filesystem::path& path);
 
@@ -36,6 +42,9 @@ class MidstateLog {
 
  private:
   Result<Sha256State> state_at(std::uint64_t offset) const;
+  /// Zeros for what is missing.
+  std::string read(std::uint64_t first_record, std::size_t count) const;
+  void write(std::string_view records, std::uint64_t at);
   void flush();
 
   mutable std::mutex mutex_;

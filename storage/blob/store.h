@@ -69,6 +69,16 @@ struct Blob {
   std::uint64_t bytes = 0;
 };
 
+/// Consecutive pieces that are in an upload's file already, and have matched their piece hashes.
+struct VerifiedPieces {
+  struct Piece {
+    std::uint64_t bytes = 0;
+    std::uint32_t sum = 0;
+  };
+  std::vector<Piece> pieces = {};
+  std::optional<Digest> digest = std::nullopt;  // if they end the blob: all pieces together prove it
+};
+
 class Store;
 struct Writeback;  // of one upload
 class Syncer;      // of one store
@@ -92,14 +102,14 @@ class Upload {
   Result<> append(std::string_view bytes);
   /// The halves of `append`. One thread may write while another hashes what was written, in the same order.
   Result<> write(std::string_view bytes);
-  /// While set, `write` is given bytes that the caller has already put at their place in the file.
-  void set_prefilled(bool is_prefilled) { is_prefilled_ = is_prefilled; }
   void hash(std::string_view bytes);
+  /// As `append`, without reading the bytes. REQUIRES: nothing was appended; their midstates are in the log.
+  Result<> adopt(const VerifiedPieces& verified);
   std::uint64_t bytes() const { return bytes_; }
   /// Of what was hashed, and for what will be. Any thread.
   const std::shared_ptr<Midstates>& midstates() const { return midstates_; }
   /// Of what was hashed. Any thread.
-  const MidstateLog& midstate_log() const { return log_; }
+  const std::shared_ptr<MidstateLog>& midstate_log() const { return log_; }
   /// Ends the upload: kDigestMismatch (with both digests) if the bytes are not `expected`'s. May be asked again after a
   /// mismatch. Does not wait for the disk.
   Result<> finish(const Digest& expected);
@@ -140,8 +150,8 @@ class Upload {
   std::shared_ptr<Writeback> writeback_;
   std::uint64_t bytes_ = 0;
   const std::shared_ptr<Midstates> midstates_ = std::make_shared<Midstates>(Midstates::kSpansMax);
-  MidstateLog log_{path_.string().append(MidstateLog::kSuffix)};
-  BlobHasher sha_{midstates_, [this](const Sha256State& state) { log_.append(state); }};
+  const std::shared_ptr<MidstateLog> log_ = std::make_shared<MidstateLog>(path_.string().append(MidstateLog::kSuffix));
+  BlobHasher sha_{midstates_, [this](const Sha256State& state) { log_->append(state); }};
   std::optional<PieceSummer> summer_{std::in_place};
   std::optional<Sha512> sha512_;        // where it was expected before the first byte
   std::optional<DigestName> name512_;   // of all bytes, once asked
@@ -150,7 +160,6 @@ class Upload {
   bool broken_ = false;
   bool placed_ = false;
   bool passes_on_ = false;
-  std::atomic<bool> is_prefilled_{false};
   bool lost_ = false;  // a sync of the file or its folder failed, so what is on the disk is not known
 };
 

@@ -77,11 +77,31 @@ Result<> Upload::write(std::string_view bytes) {
   allocate_until(bytes_ + bytes.size());
   while (!bytes.empty()) {
     const std::string_view part = bytes.substr(0, kPassBytes);
-    if (!is_prefilled_) KR_CHECK(file::write_at(fd(), part, bytes_));
+    KR_CHECK(file::write_at(fd(), part, bytes_));
     if (summer_) summer_->update(part);
     bytes_ += part.size();
     bytes.remove_prefix(part.size());
     if (bytes_ - handed_bytes_ >= store_.options_.window_bytes) KR_CHECK(hand_over());
+  }
+  broken_ = false;
+  return {};
+}
+
+Result<> Upload::adopt(const VerifiedPieces& verified) {
+  if (broken_ || digest_) return fail(Code::kConflict, "cannot append to an upload that has finished or failed");
+  broken_ = true;  // until the end of this call
+  for (const auto& [bytes, sum] : verified.pieces) {
+    KR_CHECK(reserve(bytes));
+    if (summer_) summer_->add_piece(sum, bytes);
+    bytes_ += bytes;
+    if (bytes_ - handed_bytes_ >= store_.options_.window_bytes) KR_CHECK(hand_over());
+  }
+  if (verified.digest) {
+    KR_CHECK(hand_over());
+    digest_ = verified.digest;
+  } else {
+    KR_TRY(const Sha256State state, log_->continue_at(bytes_));
+    sha_.start_at(bytes_, state);
   }
   broken_ = false;
   return {};
@@ -200,7 +220,7 @@ Result<> Upload::place() {
     if (!synced && !was_there && ::unlink(target.c_str()) != 0) log::warn("blob.not_removed", "path={} errno={}", target.string(), errno);
     if (!synced) return synced;
   }
-  log_.keep_as(store_.midstates_path(*finished_));
+  log_->keep_as(store_.midstates_path(*finished_));
   store_.keep_recent(*finished_, fd(), bytes_);
   placed_ = true;
   lost_ = false;

@@ -150,7 +150,18 @@ def check(root):
             if pure and not tolerated and IMPURE.search(code):
                 offences.append(f"{path}:{number}: {IMPURE.search(code).group(0)} in a folder whose runs must be repeatable")
     offences += cycles(includes)
+    offences += cycles(by_module(includes, "src/p2p"))
     return offences
+
+
+def by_module(includes, folder):
+    """With each source file and its header as one, a cycle means that two parts call each other."""
+    modules = {}
+    for path, targets in includes.items():
+        module = os.path.splitext(path)[0]
+        if os.path.dirname(path) == folder and not module.endswith("_impl"):
+            modules.setdefault(module, []).extend({os.path.splitext(target)[0] for target in targets} - {module})
+    return modules
 
 
 def cycles(includes):

@@ -62,6 +62,13 @@ std::string read_capability(const fs::path& folder) {
   return file::read_all(folder / kCapabilityName, kCapabilityBytesMax).value_or("");
 }
 
+std::unique_ptr<blob::MidstateLog> open_midstates(const std::filesystem::path& folder, const MetaInfo& metainfo,
+                                                  bool for_writing) {
+  if (metainfo.length < blob::MidstateLog::kBlobBytesMin) return nullptr;
+  auto fd = file::open(folder / kMidstatesName, for_writing ? O_RDWR | O_CREAT : O_RDONLY, 0644);
+  return fd ? std::make_unique<blob::MidstateLog>(*std::move(fd)) : nullptr;
+}
+
 StopMark take_stop_mark(const fs::path& cache_dir) {
   const fs::path path = cache_dir / kCleanName;
   const auto text = file::read_all(path, kMarkBytesMax);

@@ -9,6 +9,7 @@
 
 #include "src/core/digest.h"
 #include "src/core/metainfo.h"
+#include "storage/blob/midstate_log.h"
 
 namespace kraken::agent {
 
@@ -16,6 +17,7 @@ inline constexpr std::string_view kDataName = "data";
 inline constexpr std::string_view kMetaName = "_torrentmeta";
 inline constexpr std::string_view kStatusName = "_status";
 inline constexpr std::string_view kCapabilityName = "_capability";
+inline constexpr std::string_view kMidstatesName = "_midstates";
 
 std::filesystem::path folder_of(const std::filesystem::path& top, const Digest& digest);
 
@@ -32,6 +34,10 @@ Result<> write_metainfo(const std::filesystem::path& folder, const MetaInfo& met
 
 /// The text that shows neighbours that this agent may have the blob (p2p/capability.h); "": there is none.
 std::string read_capability(const std::filesystem::path& folder);
+
+/// Null if the blob is too small for one, or it cannot be opened: that only slows down the hashing of other agents.
+std::unique_ptr<blob::MidstateLog> open_midstates(const std::filesystem::path& folder, const MetaInfo& metainfo,
+                                                  bool for_writing);
 
 /// What the last stop left: whether it was clean and of this boot, and which blobs were in doubt even so.
 struct StopMark {

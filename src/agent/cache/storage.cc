@@ -38,7 +38,8 @@ Result<FileStamp> stamp_of(int fd) {
 /// A file of so many zeros whose place on the disk is taken now, so that free space tells the truth while it fills.
 Result<> allocate(int fd, std::uint64_t bytes) {
   const auto length = static_cast<off_t>(bytes);
-  // Only if need be: ext4 writes a file that was ever emptied to the disk when it is closed, and whoever closes it waits.
+  // Only if need be: ext4 writes a file that was ever emptied to the disk when it is closed, and whoever closes it
+  // waits.
   KR_TRY(const std::uint64_t before, file::size(fd));
   if (before > 0 && ::ftruncate(fd, 0) != 0) return fail_errno(errno, "truncating a file");
   if (bytes == 0 || ::fallocate(fd, 0, 0, length) == 0) return {};
@@ -48,12 +49,14 @@ Result<> allocate(int fd, std::uint64_t bytes) {
 }
 
 /// Pulls go on without the cache after these.
-bool is_disk_failure(const Error& error) { return error.code == Code::kIo || error.code == Code::kDiskFull || error.code == Code::kNotFound; }
+bool is_disk_failure(const Error& error) {
+  return error.code == Code::kIo || error.code == Code::kDiskFull || error.code == Code::kNotFound;
+}
 
 class StoredTorrent final : public p2p::Torrent {
  public:
-  StoredTorrent(std::shared_ptr<Storage::Impl> store, TorrentInfo info, std::shared_ptr<PieceChecks> checks, UniqueFd fd, UniqueFd status,
-                Bitfield have, bool finished, std::string capability = {})
+  StoredTorrent(std::shared_ptr<Storage::Impl> store, TorrentInfo info, std::shared_ptr<PieceChecks> checks,
+                UniqueFd fd, UniqueFd status, Bitfield have, bool finished, std::string capability = {})
       : store_(std::move(store)),
         name_(info.swarm()),
         is_growing_(info.growth.has_value()),
@@ -64,7 +67,9 @@ class StoredTorrent final : public p2p::Torrent {
         status_(std::move(status)),
         have_(std::move(have)),
         finished_(finished),
-        capability_(std::move(capability)) {}
+        capability_(std::move(capability)),
+        log_(open_midstates(folder_of(finished ? store_->options.cache_dir : store_->options.download_dir, name_),
+                            metainfo_, !finished)) {}
 
   const MetaInfo& metainfo() const override { return metainfo_; }
   const InfoHash& infohash() const override { return infohash_; }
@@ -72,12 +77,16 @@ class StoredTorrent final : public p2p::Torrent {
   PieceChecks* checks() const override { return checks_.get(); }
   Bitfield have() const override { return have_; }
   bool finished() const override { return finished_; }
-  Result<> mark(std::uint32_t piece) override { return file::write_at(status_.get(), std::string_view("\1", 1), piece); }
+  blob::MidstateLog* midstate_log() const override { return log_.get(); }
+  Result<> mark(std::uint32_t first, std::uint32_t count) override {
+    return file::write_at(status_.get(), std::string(count, '\1'), first);
+  }
   Result<> finish() override {
     const fs::path folder = folder_of(store_->options.download_dir, name_);
     if (is_growing_) {
       MetaInfo whole = metainfo_;
-      for (std::uint32_t piece = 0; piece < whole.piece_count(); ++piece) whole.piece_sums[piece] = checks_->sum_of(piece).value_or(0);
+      for (std::uint32_t piece = 0; piece < whole.piece_count(); ++piece)
+        whole.piece_sums[piece] = checks_->sum_of(piece).value_or(0);
       KR_CHECK(write_metainfo(folder, whole));
     }
     KR_CHECK(store_->adopt(metainfo_.digest, metainfo_.length, true, checks_, folder));
@@ -104,6 +113,7 @@ class StoredTorrent final : public p2p::Torrent {
   Bitfield have_;
   std::atomic<bool> finished_;
   const std::string capability_;
+  const std::unique_ptr<blob::MidstateLog> log_;  // may be null
 };
 
 }  // namespace
@@ -209,7 +219,8 @@ Result<> Storage::Impl::set_aside(const Digest& digest) {
   return {};
 }
 
-std::shared_ptr<PieceChecks> Storage::Impl::begin_checks(const Digest& digest, int fd, std::uint64_t bytes, bool trusted) const {
+std::shared_ptr<PieceChecks> Storage::Impl::begin_checks(const Digest& digest, int fd, std::uint64_t bytes,
+                                                         bool trusted) const {
   const auto metainfo = read_metainfo(folder_of(options.cache_dir, digest), digest);
   const bool usable = metainfo && metainfo->length == bytes;
   auto checks = usable ? std::make_shared<PieceChecks>(*metainfo) : std::make_shared<PieceChecks>(bytes);
@@ -235,7 +246,8 @@ Result<> Storage::Impl::note_use(const Digest& digest, int fd) {
   (void)::futimens(fd, times);
   KR_TRY(const FileStamp after, stamp_of(fd));
   std::scoped_lock lock(mutex);
-  if (const auto found = cached.find(digest); found != cached.end() && found->second.stamp == before) found->second.stamp = after;
+  if (const auto found = cached.find(digest); found != cached.end() && found->second.stamp == before)
+    found->second.stamp = after;
   return {};
 }
 
@@ -279,7 +291,8 @@ Result<std::optional<CachedBlob>> Storage::Impl::open_cached(const Digest& diges
     }
   }
   if (touch) KR_CHECK(note_use(digest, fd->get()));
-  return CachedBlob{std::move(seen.checks), std::move(seen.readers), std::make_shared<UniqueFd>(*std::move(fd)), seen.bytes};
+  return CachedBlob{std::move(seen.checks), std::move(seen.readers), std::make_shared<UniqueFd>(*std::move(fd)),
+                    seen.bytes};
 }
 
 Result<std::shared_ptr<p2p::Torrent>> Storage::Impl::find(const std::shared_ptr<Impl>& self, const Digest& digest) {
@@ -287,9 +300,12 @@ Result<std::shared_ptr<p2p::Torrent>> Storage::Impl::find(const std::shared_ptr<
   if (!whole) return open_part(self, digest);
   auto metainfo = read_metainfo(folder_of(options.cache_dir, digest), digest);
   if (!metainfo) return fail(Code::kNotFound, "no cached metainfo for blob {}", digest.str());
-  if (metainfo->length != whole->bytes) return fail(Code::kCorrupt, "blob {} has {} bytes, but its metainfo specifies {}", digest.str(), whole->bytes, metainfo->length);
+  if (metainfo->length != whole->bytes)
+    return fail(Code::kCorrupt, "blob {} has {} bytes, but its metainfo specifies {}", digest.str(), whole->bytes,
+                metainfo->length);
   const Bitfield all(metainfo->piece_count(), true);
-  return std::make_shared<StoredTorrent>(self, TorrentInfo{*std::move(metainfo)}, std::move(whole->checks), std::move(*whole->fd), UniqueFd(), all, true);
+  return std::make_shared<StoredTorrent>(self, TorrentInfo{*std::move(metainfo)}, std::move(whole->checks),
+                                         std::move(*whole->fd), UniqueFd(), all, true);
 }
 
 Result<MetaInfo> Storage::Impl::describe(const Digest& digest) {
@@ -304,7 +320,8 @@ Result<MetaInfo> Storage::Impl::describe(const Digest& digest) {
   return made;
 }
 
-Result<std::shared_ptr<p2p::Torrent>> Storage::Impl::open_part(const std::shared_ptr<Impl>& self, const Digest& digest) {
+Result<std::shared_ptr<p2p::Torrent>> Storage::Impl::open_part(const std::shared_ptr<Impl>& self,
+                                                               const Digest& digest) {
   bool trusted = false;
   {
     std::scoped_lock lock(mutex);
@@ -319,7 +336,8 @@ Result<std::shared_ptr<p2p::Torrent>> Storage::Impl::open_part(const std::shared
     return fail(Code::kNotFound, "the partial download of {} is unusable", digest.str());
   };
   auto metainfo = read_metainfo(folder, digest);
-  if (!metainfo && metainfo.error().code == Code::kNotFound) return std::unexpected(std::move(metainfo).error());  // create() looks at what is there
+  if (!metainfo && metainfo.error().code == Code::kNotFound)
+    return std::unexpected(std::move(metainfo).error());  // create() looks at what is there
   if (!metainfo) return useless(metainfo.error().detail);
   auto fd = file::open(folder / kDataName, O_RDWR);
   if (!fd) return useless(fd.error().detail);
@@ -344,18 +362,21 @@ Result<std::shared_ptr<p2p::Torrent>> Storage::Impl::open_part(const std::shared
     have.set(piece);
   }
   log::info("agent.part_opened", "digest={} pieces={} of={} lost={}", digest.str(), have.count(), have.size(), lost);
-  auto torrent = std::make_shared<StoredTorrent>(self, TorrentInfo{*std::move(metainfo)}, checks, *std::move(fd), *std::move(status), std::move(have), false,
-                                                 read_capability(folder));
+  auto torrent = std::make_shared<StoredTorrent>(self, TorrentInfo{*std::move(metainfo)}, checks, *std::move(fd),
+                                                 *std::move(status), std::move(have), false, read_capability(folder));
   std::scoped_lock lock(mutex);
-  parts[digest] = {.bytes = bytes, .trusted = true, .last_use = ++uses, .checks = std::move(checks), .torrent = torrent};
+  parts[digest] = {
+      .bytes = bytes, .trusted = true, .last_use = ++uses, .checks = std::move(checks), .torrent = torrent};
   return torrent;
 }
 
-Result<std::shared_ptr<p2p::Torrent>> Storage::Impl::create(const std::shared_ptr<Impl>& self, const TorrentInfo& info, Claim claim) {
+Result<std::shared_ptr<p2p::Torrent>> Storage::Impl::create(const std::shared_ptr<Impl>& self, const TorrentInfo& info,
+                                                            Claim claim) {
   const MetaInfo& metainfo = info.metainfo;
   const Digest digest = info.swarm();
   const fs::path folder = folder_of(options.download_dir, digest);
-  auto checks = info.growth ? std::make_shared<PieceChecks>(metainfo.length, metainfo.piece_length) : std::make_shared<PieceChecks>(metainfo);
+  auto checks = info.growth ? std::make_shared<PieceChecks>(metainfo.length, metainfo.piece_length)
+                            : std::make_shared<PieceChecks>(metainfo);
   UniqueFd fd;
   bool has_remains = false;
   {
@@ -387,14 +408,16 @@ Result<std::shared_ptr<p2p::Torrent>> Storage::Impl::create(const std::shared_pt
   KR_CHECK(file::write_at(status.get(), marks, 0));
   // The metainfo comes last: a folder without it has nothing that anybody relies on.
   if (!info.growth) KR_CHECK(write_metainfo(folder, metainfo));
-  auto torrent = std::make_shared<StoredTorrent>(self, TorrentInfo{metainfo, info.growth}, std::move(checks), std::move(fd), std::move(status), std::move(have), false,
-                                                 read_capability(folder));
+  auto torrent =
+      std::make_shared<StoredTorrent>(self, TorrentInfo{metainfo, info.growth}, std::move(checks), std::move(fd),
+                                      std::move(status), std::move(have), false, read_capability(folder));
   std::scoped_lock lock(mutex);
   if (const auto found = parts.find(digest); found != parts.end()) found->second.torrent = torrent;
   return torrent;
 }
 
-Result<> Storage::Impl::adopt(const Digest& digest, std::uint64_t bytes, bool shareable, std::shared_ptr<PieceChecks> checks, const fs::path& from) {
+Result<> Storage::Impl::adopt(const Digest& digest, std::uint64_t bytes, bool shareable,
+                              std::shared_ptr<PieceChecks> checks, const fs::path& from) {
   const fs::path folder = folder_of(options.cache_dir, digest);
   const fs::path part = folder_of(options.download_dir, digest);
   std::scoped_lock on_disk(disk);
@@ -417,7 +440,12 @@ Result<> Storage::Impl::adopt(const Digest& digest, std::uint64_t bytes, bool sh
     const auto found = parts.find(digest);
     has_remains = found != parts.end() && from != part && found->second.torrent.expired();
     if (found != parts.end()) parts.erase(found);
-    cached[digest] = {.bytes = bytes, .used_at = wall_seconds(), .last_use = ++uses, .shareable = shareable, .checks = std::move(checks), .stamp = stamp};
+    cached[digest] = {.bytes = bytes,
+                      .used_at = wall_seconds(),
+                      .last_use = ++uses,
+                      .shareable = shareable,
+                      .checks = std::move(checks),
+                      .stamp = stamp};
   }
   if (has_remains) fs::remove_all(part, ec);
   if (const auto swarm = Digest::from_hex(from.filename().string())) remove_empty_parent(options.download_dir, *swarm);
@@ -455,7 +483,8 @@ net::Task<std::shared_ptr<p2p::Torrent>> Storage::find(Digest digest, std::strin
   auto impl = impl_;
   {
     std::scoped_lock lock(impl->mutex);
-    if (!impl->cached.contains(digest) && !impl->parts.contains(digest)) co_return fail(Code::kNotFound, "blob {} is not in the cache", digest.str());
+    if (!impl->cached.contains(digest) && !impl->parts.contains(digest))
+      co_return fail(Code::kNotFound, "blob {} is not in the cache", digest.str());
   }
   auto job = [impl, digest] { return impl->find(impl, digest); };
   auto torrent = co_await impl->pool.run(job);

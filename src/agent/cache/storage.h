@@ -6,6 +6,7 @@
 //                                     _status        a byte a piece: 0 missing, 1 here
 //                                     _capability    shows neighbours that this agent may have it (p2p/capability.h); ours alone, and
 //                                                    it stays with the blob
+//                                     _midstates     what lets peers hash its pieces faster (storage/blob/midstate_log.h); the same
 //   <cache_dir>/<aa>/<bb>/<64 hex>/data, _torrentmeta    the whole blob, its SHA-256 was checked; small blobs that came
 //                                     straight from a holder have no _torrentmeta, and no peer is given them
 //   <cache_dir>/_clean        left by a clean stop: the machine's boot id, then the blobs not verified since an unclean one

@@ -110,6 +110,7 @@ net::Task<void> BackendCache::begin_upload(Fetch& fetch, std::optional<std::uint
     hints.piece_length = known->metainfo.piece_length;
   }
   if (fetch.session) {
+    hints.piece_length = fetch.session->hints.piece_length;  // the copy has sums only of such pieces
     uploads_.replace_hints(*fetch.session, std::move(hints));
   } else {
     KR_CO_TRY(fetch.session, co_await uploads_.start_internal(std::move(hints)));

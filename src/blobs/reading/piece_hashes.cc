@@ -111,7 +111,7 @@ net::Task<void> PieceHashes::publish_growth(const Shared& shared) {
                                      : metainfo.piece_at(std::min(session.received.load(), metainfo.length - 1));
     if (pieces > blob.feed.hashes())
       KR_CO_CHECK(co_await file_pool_.run(
-          [&] { return publish_until(blob.feed, blob.layout, blob.upload->midstate_log(), pieces); }));
+          [&] { return publish_until(blob.feed, blob.layout, *blob.upload->midstate_log(), pieces); }));
     if (has_ended) co_return Result<>();
     const bool is_push = session.hints.origin == UploadHints::Origin::kPush && !session.complete;
     const auto waited = co_await session.grown.wait(seen, kPusherSilenceMax);

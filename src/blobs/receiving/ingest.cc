@@ -28,8 +28,8 @@ struct Part {
   bool is_large = false;  // the buffer is the node's, not this body's own
 };
 
-/// A part's way over the pool: written by one thread, then hashed by another, which takes longer. Shared with them, so that a cancelled
-/// caller may leave.
+/// A part's way over the pool: written by one thread, then hashed by another, which takes longer. Shared with them, so
+/// that a cancelled caller may leave.
 class Pipeline : public std::enable_shared_from_this<Pipeline> {
  public:
   explicit Pipeline(Ingest to) : to_(std::move(to)) {}
@@ -112,7 +112,11 @@ class Pipeline : public std::enable_shared_from_this<Pipeline> {
 class Feeder : public std::enable_shared_from_this<Feeder> {
  public:
   Feeder(Pipeline& pipeline, Ingest to, std::optional<std::uint64_t> length, BodyReader body)
-      : pipeline_(pipeline), to_(std::move(to)), length_(length), body_(std::move(body)), before_(to_.upload->bytes()) {}
+      : pipeline_(pipeline),
+        to_(std::move(to)),
+        length_(length),
+        body_(std::move(body)),
+        before_(to_.upload->bytes()) {}
 
   net::Task<std::uint64_t> run() {
     while (!has_ended()) {
@@ -123,7 +127,8 @@ class Feeder : public std::enable_shared_from_this<Feeder> {
       if (!part.bytes.empty()) KR_CO_CHECK(co_await pipeline_.append(std::move(part)));
       KR_CO_CHECK(std::move(filled));
     }
-    if (length_ && read_ < *length_) co_return fail(Code::kInvalidArgument, "the body ended after {} of {} bytes", read_, *length_);
+    if (length_ && read_ < *length_)
+      co_return fail(Code::kInvalidArgument, "the body ended after {} of {} bytes", read_, *length_);
     co_return read_;
   }
 
@@ -131,7 +136,7 @@ class Feeder : public std::enable_shared_from_this<Feeder> {
   bool has_ended() const { return is_short_ || read_ == length_; }
 
   net::Task<void> take_buffer() {
-    KR_CO_CHECK(co_await pipeline_.wait(LargeBuffers::kCount - 1));
+    KR_CO_CHECK(co_await pipeline_.wait(LargeBuffers::kPerBodyMax - 1));
     // Most bodies end within their first span, and that may be short: the others then lie aligned.
     const bool is_long = read_ > 0 && length_.value_or(UINT64_MAX) >= LargeBuffers::kBytes;
     gathered_.buffer = is_long ? to_.large_buffers->take() : nullptr;
@@ -146,7 +151,8 @@ class Feeder : public std::enable_shared_from_this<Feeder> {
   net::Task<void> fill_buffer() {
     const net::Executor loop = co_await boost::asio::this_coro::executor;
     char* end = gathered_.buffer.get();
-    for (std::size_t spans = gathered_.is_large ? LargeBuffers::kBytes / to_.span_bytes : 1; spans > 0 && !has_ended(); --spans) {
+    for (std::size_t spans = gathered_.is_large ? LargeBuffers::kBytes / to_.span_bytes : 1; spans > 0 && !has_ended();
+         --spans) {
       if (gathered_.bytes.size() == to_.span_bytes) set_alarm(loop);
       KR_CO_TRY(const std::size_t got, co_await read_span(end));
       gathered_.bytes = {end - gathered_.bytes.size(), end + got};
@@ -161,7 +167,9 @@ class Feeder : public std::enable_shared_from_this<Feeder> {
     const std::size_t want = length_ ? std::min(until_end, *length_ - read_) : until_end;
     KR_CO_TRY(const std::size_t got, co_await fill({into, want}, body_));
     if (before_ + read_ + got > to_.bytes_max) {
-      co_return fail(Code::kTooLarge, "the blob exceeds the limit of {} bytes ({} pieces); raise metainfogen.piece_lengths", to_.bytes_max, kPiecesMax);
+      co_return fail(Code::kTooLarge,
+                     "the blob exceeds the limit of {} bytes ({} pieces); raise metainfogen.piece_lengths",
+                     to_.bytes_max, kPiecesMax);
     }
     read_ += got;
     is_short_ = got < want;
@@ -211,8 +219,10 @@ net::Task<std::size_t> fill(std::span<char> into, BodyReader body) {
 net::Task<void> skip(std::uint64_t bytes, BodyReader body) {
   std::array<char, 16384> buffer;
   while (bytes > 0) {
-    KR_CO_TRY(const std::size_t got, co_await body(std::span(buffer).first(std::min<std::uint64_t>(bytes, buffer.size()))));
-    if (got == 0) co_return fail(Code::kInvalidArgument, "the resent body ended {} bytes before the current upload offset", bytes);
+    KR_CO_TRY(const std::size_t got,
+              co_await body(std::span(buffer).first(std::min<std::uint64_t>(bytes, buffer.size()))));
+    if (got == 0)
+      co_return fail(Code::kInvalidArgument, "the resent body ended {} bytes before the current upload offset", bytes);
     bytes -= got;
   }
   co_return Result<>();

@@ -2,6 +2,7 @@
 
 #include <sys/mman.h>
 
+#include <algorithm>
 #include <new>
 #include <utility>
 
@@ -17,9 +18,13 @@ Buffer new_buffer(std::size_t bytes, std::size_t alignment) {
   return {new (aligned) char[bytes], [aligned](char* ended) { ::operator delete[](ended, aligned); }};
 }
 
-LargeBuffers::LargeBuffers() : memory_(new_buffer(kCount * kBytes, kHugePageBytes)) {
-  ::madvise(memory_.get(), kCount * kBytes, MADV_HUGEPAGE);  // where the kernel has none, small pages do
-  for (std::size_t i = 0; i < kCount; ++i) free_.push_back(memory_.get() + i * kBytes);
+std::size_t LargeBuffers::count_for(std::size_t threads, std::uint64_t memory_bytes) {
+  return std::clamp<std::uint64_t>(memory_bytes / 16 / kBytes, 1, std::max(kPerBodyMax, threads * 3 / 2));
+}
+
+LargeBuffers::LargeBuffers(std::size_t count) : memory_(new_buffer(count * kBytes, kHugePageBytes)) {
+  ::madvise(memory_.get(), count * kBytes, MADV_HUGEPAGE);  // where the kernel has none, small pages do
+  for (std::size_t i = 0; i < count; ++i) free_.push_back(memory_.get() + i * kBytes);
 }
 
 Buffer LargeBuffers::take() {

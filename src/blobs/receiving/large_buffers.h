@@ -4,6 +4,7 @@
 // Private to src/blobs. Threads: any.
 
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <memory>
 #include <mutex>
@@ -19,9 +20,11 @@ Buffer new_buffer(std::size_t bytes, std::size_t alignment);
 class LargeBuffers : public std::enable_shared_from_this<LargeBuffers> {
  public:
   static constexpr std::size_t kBytes = 4 << 20;
-  static constexpr std::size_t kCount = 6;
+  static constexpr std::size_t kPerBodyMax = 6;
 
-  LargeBuffers();
+  /// Enough to keep so many ingest threads busy, within a sixteenth of the memory.
+  static std::size_t count_for(std::size_t threads, std::uint64_t memory_bytes);
+  explicit LargeBuffers(std::size_t count = kPerBodyMax);
 
   /// Null while all are out. It comes back when its last owner goes.
   Buffer take();
@@ -31,7 +34,7 @@ class LargeBuffers : public std::enable_shared_from_this<LargeBuffers> {
  private:
   const Buffer memory_;
   std::mutex mutex_;  // of all below
-  /// LeasedSession in turn, so the memory that a body touches follows from its length, not from the timing of threads.
+  /// Taken in turn, so the memory that a body touches follows from its length, not from the timing of threads.
   std::deque<char*> free_;
   bool was_taken_ = false;
 };

@@ -24,13 +24,16 @@ BodyReader joined(std::string first, BodyReader rest) {
     std::string bytes;
     std::size_t at = 0;
   };
-  static constexpr auto kRead = [](std::shared_ptr<Left> left, BodyReader then, std::span<char> into) -> net::Task<std::size_t> {
+  static constexpr auto kRead = [](std::shared_ptr<Left> left, BodyReader then,
+                                   std::span<char> into) -> net::Task<std::size_t> {
     if (left->at == left->bytes.size()) co_return co_await then(into);
     const std::size_t got = left->bytes.copy(into.data(), into.size(), left->at);
     left->at += got;
     co_return got;
   };
-  return [left = std::make_shared<Left>(Left{std::move(first)}), rest = std::move(rest)](std::span<char> into) { return kRead(left, rest, into); };
+  return [left = std::make_shared<Left>(Left{std::move(first)}), rest = std::move(rest)](std::span<char> into) {
+    return kRead(left, rest, into);
+  };
 }
 
 BodyReader metered(std::shared_ptr<UploadMeter> meter, std::uint64_t received, BodyReader body) {
@@ -113,7 +116,8 @@ void Uploads::forget(const std::shared_ptr<Session>& session) {
   }
 }
 
-void Uploads::end(const std::shared_ptr<Session>& session, const std::shared_ptr<Commit>& ending, Result<bool> outcome) {
+void Uploads::end(const std::shared_ptr<Session>& session, const std::shared_ptr<Commit>& ending,
+                  Result<bool> outcome) {
   const bool stays = !outcome && is_retryable(outcome.error().code);
   if (outcome && session->meter) session->meter->stored();
   ending->outcome = std::move(outcome);
@@ -138,8 +142,10 @@ net::Task<UploadId> Uploads::start_upload(UploadHints hints) {
   if (hints.bytes && *hints.bytes > 0) {
     const std::uint64_t piece_length = piece_lengths().of(*hints.bytes);
     if ((*hints.bytes - 1) / piece_length >= kPiecesMax) {
-      co_return fail(Code::kTooLarge, "a blob of {} bytes with piece length {} exceeds the limit of {} pieces; raise metainfogen.piece_lengths",
-                     *hints.bytes, piece_length, kPiecesMax);
+      co_return fail(
+          Code::kTooLarge,
+          "a blob of {} bytes with piece length {} exceeds the limit of {} pieces; raise metainfogen.piece_lengths",
+          *hints.bytes, piece_length, kPiecesMax);
     }
   }
   KR_CO_CHECK(co_await disk_.make_room(hints.bytes.value_or(0), hints.reserve));
@@ -158,7 +164,9 @@ net::Task<UploadId> Uploads::start_upload(UploadHints hints) {
     const auto oldest = sessions_.find(begun.front());
     if (oldest != sessions_.end() && !oldest->second->busy && !placed_.contains(oldest->second)) {
       if (oldest->second->touched > session->touched - options_.upload_moves) {
-        co_return fail(Code::kOverloaded, "too many empty uploads were started on this node in the last minute ({}); retry later", begun.size());
+        co_return fail(Code::kOverloaded,
+                       "too many empty uploads were started on this node in the last minute ({}); retry later",
+                       begun.size());
       }
       sessions_.erase(oldest);
     }
@@ -192,8 +200,11 @@ Result<std::shared_ptr<Session>> Uploads::find_slot(const UploadHints& hints) {
     if (slots.held(session->hints.user) >= own && (!found || session->touched < found->touched)) found = session;
   }
   if (found && found->touched <= system_clock().monotonic() - options_.upload_moves) return found;
-  const std::string count = hints.user.empty() ? std::to_string(slots.total()) : fmt::format("{} has reached its share, {} of {}", hints.user, own, options_.uploads_max);
-  return fail(Code::kOverloaded, "too many uploads in progress on this node ({}); retry later or raise blobs.uploads_max", count);
+  const std::string count =
+      hints.user.empty() ? std::to_string(slots.total())
+                         : fmt::format("{} has reached its share, {} of {}", hints.user, own, options_.uploads_max);
+  return fail(Code::kOverloaded,
+              "too many uploads in progress on this node ({}); retry later or raise blobs.uploads_max", count);
 }
 
 void Uploads::free_slot(const std::shared_ptr<Session>& session) {
@@ -214,11 +225,13 @@ net::Task<void> Uploads::open_file(std::shared_ptr<Session> session) {
     slots_for(session->hints).add(session->hints.user);
   }
   if (idle) {
-    log::info("blobs.upload_gave_way", "upload={} bytes={} to={}", idle->id.str(), idle->received.load(), session->id.str());
+    log::info("blobs.upload_gave_way", "upload={} bytes={} to={}", idle->id.str(), idle->received.load(),
+              session->id.str());
     forget(idle);
   }
   const std::uint64_t bytes = session->hints.bytes.value_or(0);
-  auto made = co_await file_pool_.run([this, session, bytes] { return store_.create_upload(session->id.str(), bytes, session->hints.reserve); });
+  auto made = co_await file_pool_.run(
+      [this, session, bytes] { return store_.create_upload(session->id.str(), bytes, session->hints.reserve); });
   if (!made) {
     if (const auto probed = co_await disk_.probe(); !probed) made = std::unexpected(probed.error());
     const std::scoped_lock lock(mutex_);
@@ -250,7 +263,7 @@ net::Task<void> Uploads::append_last(UploadId id, DigestName name, std::optional
 
 net::Task<std::uint64_t> Uploads::receive(UploadId id, std::optional<std::uint64_t> offset,
                                           std::optional<std::uint64_t> length, BodyReader body, Resent resent,
-                                                std::optional<Last> last) {
+                                          std::optional<Last> last) {
   KR_CO_TRY(const LeasedSession taken, co_await take(id, std::nullopt));
   if (const auto& ending = taken.ending) {
     if (!last || last->digest != ending->digest) co_return closed_to(*ending, id, Code::kRangeNotSatisfiable);
@@ -273,7 +286,8 @@ net::Task<std::uint64_t> Uploads::receive(UploadId id, std::optional<std::uint64
     if (length) *length -= known;
   }
   if (length && *length > blob_bytes_max() - std::min(there, blob_bytes_max())) {
-    co_return fail(Code::kTooLarge, "a blob of {} bytes exceeds the limit of {} pieces; raise metainfogen.piece_lengths",
+    co_return fail(Code::kTooLarge,
+                   "a blob of {} bytes exceeds the limit of {} pieces; raise metainfogen.piece_lengths",
                    there + *length, kPiecesMax);
   }
   body = disk_.making_room(std::move(body), session->hints.reserve);
@@ -283,7 +297,8 @@ net::Task<std::uint64_t> Uploads::receive(UploadId id, std::optional<std::uint64
     if (!first.empty()) {
       KR_CO_TRY(got, co_await body(first));
     }
-    if (got == 0 && length.value_or(0) > 0) co_return fail(Code::kInvalidArgument, "the body ended after 0 of {} bytes", *length);
+    if (got == 0 && length.value_or(0) > 0)
+      co_return fail(Code::kInvalidArgument, "the body ended after 0 of {} bytes", *length);
     if (got == 0) co_return there;
     if (last && !last->digest) session->hints.sha512 = true;
     KR_CO_CHECK(co_await open_file(session));
@@ -307,7 +322,8 @@ net::Task<std::uint64_t> Uploads::receive(UploadId id, std::optional<std::uint64
   follow(session, session->hints.bytes ? session->hints.bytes : then);
   Ingest to = ingest_into(session->upload, lease);
   // The swarm can have a piece as soon as it is whole.
-  if (session->hints.origin == UploadHints::Origin::kBackend) to.span_bytes = std::min(to.span_bytes, session->hints.piece_length.value_or(to.span_bytes));
+  if (session->hints.origin == UploadHints::Origin::kBackend)
+    to.span_bytes = std::min(to.span_bytes, session->hints.piece_length.value_or(to.span_bytes));
   to.grown = [session](std::uint64_t bytes) {
     session->received.store(bytes, std::memory_order_release);
     session->grown.notify();
@@ -315,13 +331,24 @@ net::Task<std::uint64_t> Uploads::receive(UploadId id, std::optional<std::uint64
   auto appended = co_await ingest(std::move(to), length, std::move(body));
   if (!appended) {
     const Code code = appended.error().code;
-    if (code == Code::kDiskFull || code == Code::kIo || code == Code::kTooLarge || code == Code::kDenied) forget(session);  // it cannot go on
+    if (code == Code::kDiskFull || code == Code::kIo || code == Code::kTooLarge || code == Code::kDenied)
+      forget(session);  // it cannot go on
     if (code != Code::kCancelled) lease->release();
     co_return std::unexpected(std::move(appended).error());
   }
   if (!last) session->unanswered.reset();
   lease->release();
   co_return session->received.load();
+}
+
+net::Task<void> Uploads::adopt(UploadId id, blob::VerifiedPieces verified) {
+  KR_CO_TRY(const LeasedSession taken, co_await take(id, std::nullopt));
+  if (taken.ending) co_return closed_to(*taken.ending, id, Code::kConflict);
+  const Lease lease(retain(this), taken.session);
+  blob::Upload& upload = *taken.session->upload;
+  KR_CO_CHECK(co_await ingest_pool_.run([&] { return upload.adopt(verified); }));
+  taken.session->received = upload.bytes();
+  co_return Result<>();
 }
 
 Result<std::uint64_t> Uploads::upload_bytes(const UploadId& id) const {
@@ -352,12 +379,14 @@ net::Task<void> Uploads::sweep() {
       for (const auto& [id, session] : sessions_) {
         if (!session->busy && session->touched < limit) idle.push_back(session);
       }
-      for (auto& [user, begun] : begun_) std::erase_if(begun, [this](const UploadId& id) { return !sessions_.contains(id); });
+      for (auto& [user, begun] : begun_)
+        std::erase_if(begun, [this](const UploadId& id) { return !sessions_.contains(id); });
       std::erase_if(begun_, [](const auto& entry) { return entry.second.empty(); });
     }
     replicas_.discard_older_than(limit);
     for (const auto& session : idle) {
-      if (session->received > 0) log::info("blobs.upload_expired", "upload={} bytes={}", session->id.str(), session->received.load());
+      if (session->received > 0)
+        log::info("blobs.upload_expired", "upload={} bytes={}", session->id.str(), session->received.load());
       forget(session);
     }
   }

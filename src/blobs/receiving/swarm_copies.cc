@@ -1,7 +1,5 @@
 #include "src/blobs/receiving/swarm_copies.h"
 
-#include "src/base/file.h"
-
 namespace kraken::blobs {
 namespace {
 
@@ -43,7 +41,6 @@ net::Task<std::shared_ptr<Session>> SwarmCopies::take_over(Digest digest) {
   KR_CO_CHECK(co_await copy->ended.wait(kUnpolledMax));
   if (copy->reader) KR_CO_CHECK(co_await copy->reader->leave());
   if (!copy->result && copy->session) (void)co_await uploads_.cancel_upload(copy->session->id);
-  if (copy->result) copy->session->upload->set_prefilled(false);
   co_return copy->result ? copy->session : nullptr;
 }
 
@@ -70,27 +67,16 @@ net::Task<void> SwarmCopies::receive(std::string name, Digest digest, Copy& copy
                                                             .reserve = blob::Reserve::kHalf,
                                                             .piece_length = metainfo.piece_length,
                                                             .origin = UploadHints::Origin::kSwarm}));
-  KR_CO_CHECK(co_await copy.reader->start(copy.session->upload->fd()));
-  copy.session->upload->set_prefilled(true);
-  BodyReader body = [this, &copy](std::span<char> into) { return read(copy, into); };
-  KR_CO_CHECK(co_await uploads_.append(copy.session->id, std::nullopt, std::nullopt, std::move(body), Resent::kRefuse));
-  co_return Result<>();
-}
-
-net::Task<std::size_t> SwarmCopies::read(Copy& copy, std::span<char> into) {
-  while (!copy.is_claimed) {
+  KR_CO_CHECK(co_await copy.reader->start(*copy.session->upload));
+  while (!copy.is_claimed && copy.session->received < metainfo.length) {
     if (system_clock().monotonic() - copy.polled_at.load() > kUnpolledMax)
       co_return fail(Code::kUnavailable, "no node waits for this copy");
-    const auto readable = co_await copy.reader->readable(copy.offset, kClaimCheckInterval);
-    if (!readable && readable.error().code == Code::kDeadlineExceeded) continue;
-    KR_CO_CHECK(readable);
-    const auto bytes = co_await file_pool_.run([&] {
-      return file::read_at(copy.session->upload->fd(), into.first(std::min(*readable, into.size())), copy.offset);
-    });
-    copy.offset += bytes.value_or(0);
-    co_return bytes;
+    auto verified = co_await copy.reader->next(kClaimCheckInterval);
+    if (!verified && verified.error().code == Code::kDeadlineExceeded) continue;
+    KR_CO_CHECK(verified);
+    KR_CO_CHECK(co_await uploads_.adopt(copy.session->id, *std::move(verified)));
   }
-  co_return std::size_t{0};
+  co_return Result<>();
 }
 
 }  // namespace kraken::blobs

@@ -27,12 +27,10 @@ class SwarmCopies : public Component {
     Result<> result;
     std::shared_ptr<Session> session;
     std::unique_ptr<SwarmReader> reader;
-    std::uint64_t offset = 0;
   };
   std::shared_ptr<Copy> find(const Digest& digest) const;
   net::Task<void> run(std::string name, Digest digest, std::shared_ptr<Copy> copy);
   net::Task<void> receive(std::string name, Digest digest, Copy& copy);
-  net::Task<std::size_t> read(Copy& copy, std::span<char> into);
 
   Replicas& replicas_;
   Uploads& uploads_;

@@ -135,6 +135,8 @@ class Uploads : public Component {
   Result<std::shared_ptr<Session>> find_push(const Repository& repository, const Digest& digest) const;
   /// An upload that this node fills itself, with its file open.
   net::Task<std::shared_ptr<Session>> start_internal(UploadHints hints);
+  /// As `append`, for a copy that comes from a swarm.
+  net::Task<void> adopt(UploadId id, blob::VerifiedPieces verified);
   /// These two are for the owner of such an upload, between its appends.
   void replace_hints(Session& session, UploadHints hints);
   void copy_through_swarm(const std::shared_ptr<Session>& session, std::string name);

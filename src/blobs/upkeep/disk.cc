@@ -75,7 +75,7 @@ net::Task<std::size_t> Disk::read_with_room(BodyReader body, blob::Reserve reser
   if (progress->read + into.size() > progress->checked) {
     // What was read may still be in buffers, and the file is allocated ahead of its writes. If there is no room, the
     // write reports it.
-    const auto buffered = std::min<std::uint64_t>(progress->read, LargeBuffers::kCount * LargeBuffers::kBytes);
+    const auto buffered = std::min<std::uint64_t>(progress->read, LargeBuffers::kPerBodyMax * LargeBuffers::kBytes);
     const std::uint64_t bytes = buffered + kBodyStepBytes + blob::Options().window_bytes;
     auto room = co_await evict_for(bytes, blob::Reserve::kKept);
     if (!room && room.error().code == Code::kDiskFull && reserve == blob::Reserve::kHalf)

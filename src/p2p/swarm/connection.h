@@ -29,6 +29,7 @@ struct Path {
   Zone zone = {};         // the peer's, if its ID has none
   std::uint32_t requests_max = kLegacyRequestsMax;
   std::uint32_t in_transit = 0;  // pieces, by what the previous blob reached
+  std::uint32_t run_max = 1;     // as in Swarm::set_run_max
 };
 
 struct alignas(64) Connection {
@@ -39,6 +40,7 @@ struct alignas(64) Connection {
   std::uint32_t first_missing = 0;  // in its bitfield
   std::uint32_t asked = 0;          // outstanding.size()
   std::uint8_t in_transit = 0;      // requests beyond its share, to cover the round trip
+  std::uint8_t run = 1;             // adjacent pieces that count as one request
   bool origin = false;              // a node that seeds; one that downloads counts as an agent
   bool is_far = false;              // in another zone
   bool done = false;                // it said that it has everything; a full bitfield may still be under way to it
@@ -65,21 +67,28 @@ struct alignas(64) Connection {
   RecentSum delivered;                // pieces per round trip
   PeerId peer_id;
 
+  static constexpr std::uint32_t kShareMax = 6;
+
   void set_path(MonotonicTime now, const Path& path) {
-    constexpr std::uint32_t kShareMax = 6;
     round_trip = path.round_trip;
     in_transit_max = std::clamp(path.requests_max, kLegacyRequestsMax, kRequestsMax) - kShareMax;
     in_transit = static_cast<std::uint8_t>(std::min(path.in_transit, in_transit_max));
     delivered.add(now, round_trip, in_transit / 2.0);
   }
   /// The window is twice what arrives in a round trip, so it grows until the link limits the rate.
-  void count_delivery(MonotonicTime now) {
+  void count_delivery(MonotonicTime now, std::uint32_t pieces) {
     const Duration loaded = 3 * round_trip;  // with the queues of busy links
     in_transit = static_cast<std::uint8_t>(std::min<double>(2 * delivered.at(now, loaded), in_transit_max));
-    delivered.add(now, loaded, 1);
+    delivered.add(now, loaded, pieces);
   }
   /// Requests that wait at the peer, roughly.
-  std::uint32_t queued() const { return asked - std::min<std::uint32_t>(asked, in_transit); }
+  std::uint32_t queued() const {
+    const std::uint32_t pieces = asked - std::min<std::uint32_t>(asked, in_transit);
+    return run == 1 ? pieces : (pieces + run - 1) / run;
+  }
+  /// How many more pieces the peer lets wait.
+  std::uint32_t room() const { return in_transit_max + kShareMax - std::min(asked, in_transit_max + kShareMax); }
+  bool has_more_requests_than(std::uint32_t limit) const { return asked > limit * run; }
   void add_request(MonotonicTime now, std::uint32_t piece) {
     outstanding.push_back({piece, now});
     ++asked;

@@ -6,7 +6,7 @@
 namespace kraken::p2p::swarm {
 
 bool Giver::requested(MonotonicTime now, ConnectionId connection, std::uint32_t piece, double share, std::uint64_t bytes, std::size_t torrent,
-                      Scarcity scarcity) {
+                      Scarcity scarcity, bool joins) {
   std::uint32_t count = 0;
   auto oldest = waiting_.end();
   for (auto one = waiting_.begin(); one != waiting_.end(); ++one) {
@@ -21,7 +21,7 @@ bool Giver::requested(MonotonicTime now, ConnectionId connection, std::uint32_t 
     if (now - oldest->asked < options_.expired_after) return false;
     waiting_.erase(oldest);
   }
-  waiting_.push_back({connection, piece, static_cast<std::uint32_t>(bytes), static_cast<float>(share), false, scarcity, now, torrent});
+  waiting_.push_back({connection, piece, static_cast<std::uint32_t>(bytes), static_cast<float>(share), false, joins, scarcity, now, torrent});
   return true;
 }
 
@@ -64,7 +64,7 @@ void Giver::charge(const Waiting& request) {
     one->second -= std::min(one->second, caught_up);
     one = one->second == 0 ? leads_.erase(one) : std::next(one);
   }
-  if (waiting_.size() == 1) leads_.clear();  // nobody competes
+  if (waiting_.empty()) leads_.clear();  // nobody competes
   leads_[request.torrent] = request.bytes;
 }
 
@@ -82,6 +82,20 @@ std::vector<Giver::Waiting>::iterator Giver::next(MonotonicTime now) {
   return best;
 }
 
+Giver::Waiting Giver::take_run(std::vector<Waiting>::iterator first, std::uint32_t& count) {
+  // The requests of a run arrive together, so they lie side by side.
+  const auto follows = [](const Waiting& one, const Waiting& before) {
+    return one.joins && one.connection == before.connection && one.piece == before.piece + 1;
+  };
+  while (first != waiting_.begin() && follows(*first, first[-1])) --first;
+  Waiting run = *first;
+  auto end = first + 1;
+  for (count = 1; end != waiting_.end() && follows(*end, end[-1]) && count < kRunPiecesMax && run.bytes + end->bytes <= kRunBytesMax; ++end, ++count)
+    run.bytes += end->bytes;
+  waiting_.erase(first, end);
+  return run;
+}
+
 std::vector<Upload> Giver::take(MonotonicTime now, std::uint64_t backlog) {
   uplink_.observe(now, backlog);
   is_backlogged_ = false;
@@ -92,11 +106,12 @@ std::vector<Upload> Giver::take(MonotonicTime now, std::uint64_t backlog) {
     if (best == waiting_.end()) break;
     is_backlogged_ = best->bytes < options_.paced_below && uplink_.is_full(now);
     if (is_backlogged_) break;
-    uplink_.upload_started(now, best->bytes);
-    charge(*best);
-    started.push_back({best->connection, best->piece});
-    sending_.push_back({best->connection, now});
-    waiting_.erase(best);
+    std::uint32_t count = 0;
+    const Waiting run = take_run(best, count);
+    uplink_.upload_started(now, run.bytes);
+    charge(run);
+    started.push_back({run.connection, run.piece, count});
+    sending_.push_back({run.connection, now});
   }
   return started;
 }

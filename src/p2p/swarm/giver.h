@@ -30,6 +30,7 @@ struct GiverOptions {
 struct Upload {
   ConnectionId connection;
   std::uint32_t piece = 0;
+  std::uint32_t count = 1;  // adjacent pieces
 };
 
 class Giver {
@@ -39,8 +40,9 @@ class Giver {
   /// False: too many wait for this connection that its peer can still be counting on; of those it has given up the oldest
   /// makes room. A request that waits already is not queued twice. `torrent` is any number that tells torrents apart.
   /// Scarce pieces go first: hosts that started early can get theirs from few peers, and late ones from many.
+  /// `joins`: it may be sent together with the piece before it.
   bool requested(MonotonicTime now, ConnectionId connection, std::uint32_t piece, double share, std::uint64_t bytes = 0, std::size_t torrent = 0,
-                 Scarcity scarcity = Scarcity::kCommon);
+                 Scarcity scarcity = Scarcity::kCommon, bool joins = false);
   void cancelled(ConnectionId connection, std::uint32_t piece);
   void share_changed(ConnectionId connection, double share);
   /// This is the first piece that the peer lacks. Nothing happens unless it has asked for it.
@@ -70,6 +72,7 @@ class Giver {
     std::uint32_t bytes;
     float share;
     bool awaited;
+    bool joins;
     Scarcity scarcity;
     MonotonicTime asked;  // last
     std::size_t torrent;
@@ -81,6 +84,8 @@ class Giver {
   /// end() if all that waits is for connections that are busy.
   std::vector<Waiting>::iterator next(MonotonicTime now);
   std::uint64_t lead_of(std::size_t torrent) const;
+  /// Removes the request and those that join it, and returns them as one.
+  Waiting take_run(std::vector<Waiting>::iterator first, std::uint32_t& count);
   void charge(const Waiting& request);
 
   std::vector<Waiting> waiting_;  // by age

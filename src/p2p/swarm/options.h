@@ -17,6 +17,9 @@ using ConnectionId = Strong<std::uint32_t, struct ConnectionIdTag>;
 /// Unanswered requests that one connection may carry: to this release, and to earlier ones or Uber Kraken.
 inline constexpr std::uint32_t kRequestsMax = 192;
 inline constexpr std::uint32_t kLegacyRequestsMax = 16;
+/// Of adjacent pieces that travel as one payload.
+inline constexpr std::uint32_t kRunPiecesMax = 16;
+inline constexpr std::uint32_t kRunBytesMax = 512 << 10;
 
 /// How hard a requested piece is to get elsewhere, hardest first.
 enum class Scarcity : std::uint8_t { kOnlyCopy, kRare, kCommon };

@@ -77,8 +77,8 @@ std::vector<std::uint32_t> PieceChoice::awaited(MonotonicTime now, Duration leas
 }
 
 bool PieceChoice::leaves_to_another(MonotonicTime now, const Options& options, Duration usual_service,
-                                    std::uint32_t piece) const {
-  if (!is_in_fleet() && piece % turn_.of == turn_.place) return false;
+                                    std::uint32_t piece, std::uint32_t run) const {
+  if (!is_in_fleet() && piece / run % turn_.of == turn_.place) return false;
   const Duration patience = is_in_fleet() ? std::max(usual_service * 2, options.urgent_after)
                                           : std::max(usual_service * 4, options.silence_min);
   return std::ranges::none_of(
@@ -87,16 +87,16 @@ bool PieceChoice::leaves_to_another(MonotonicTime now, const Options& options, D
 
 /// Of the first pieces that no neighbour has, the one whose turn is this host's. So a few hosts get a blob from its
 /// seeders about once, and front first. Where others have left too many of theirs, one of those by chance.
-std::optional<std::uint32_t> PieceChoice::in_turn(Rng& rng) const {
+std::optional<std::uint32_t> PieceChoice::in_turn(std::uint32_t run, Rng& rng) const {
   std::optional<std::uint32_t> any;
   std::uint32_t seen = 0;
   for (std::uint32_t word = 0; word < open_.size(); ++word) {
     for (std::uint64_t bits = open_[word]; bits != 0; bits &= bits - 1) {
       const std::uint32_t piece = word * 64 + static_cast<std::uint32_t>(std::countr_zero(bits));
       if (leechers_having_[piece] > 0) continue;
-      if (piece % turn_.of == turn_.place) return piece;
+      if (piece / run % turn_.of == turn_.place) return piece;
       if (rng.below(++seen) == 0) any = piece;
-      if (seen == kRoundsAhead * turn_.of) return any;
+      if (seen == kRoundsAhead * turn_.of * run) return any;
     }
   }
   return any;
@@ -131,7 +131,8 @@ std::optional<std::uint32_t> PieceChoice::choose(MonotonicTime now, const Option
     // With other leechers about, only what the reader has waited for comes out of turn: hosts that all read in order
     // would all ask for the same pieces, and the swarm would have nothing to exchange.
     if (!strict && now - reader.head_since < options.reader_wait(options.urgent_after, usual_service * 2)) continue;
-    if (!strict && giver.origin && !giver.is_far && leaves_to_another(now, options, usual_service, head)) continue;
+    if (!strict && giver.origin && !giver.is_far && leaves_to_another(now, options, usual_service, head, giver.run))
+      continue;
     const std::uint32_t end = (strict && ranges_.empty()) || head == count ? count : head + 1;
     if (const auto piece = lowest(theirs, head, end)) return piece;
   }
@@ -151,7 +152,7 @@ std::optional<std::uint32_t> PieceChoice::choose(MonotonicTime now, const Option
   if (strict && !ranges_.empty())
     if (const auto piece = lowest(theirs, ranges_.begin()->second.end, count)) return piece;
   if (!strict && turn_.of > 1 && theirs.all())
-    if (const auto piece = in_turn(rng)) return piece;
+    if (const auto piece = in_turn(giver.run, rng)) return piece;
   // A window moves only when its front is complete.
   for (const auto& [number, reader] : readers_) {
     if (window_ == 0 || theirs.all()) break;
@@ -166,6 +167,26 @@ std::optional<std::uint32_t> PieceChoice::choose(MonotonicTime now, const Option
     if (const auto piece = rarest(theirs, overdue, options.candidates_max, rng)) return piece;
   }
   return rarest(theirs, {.first = 0, .end = count}, options.candidates_max, rng);
+}
+
+std::uint32_t PieceChoice::run_length(std::uint32_t pieces, std::uint32_t most) const {
+  constexpr std::uint32_t kRunsPerHost = 2;
+  constexpr std::uint32_t kHostsMax = 16;
+  const std::uint32_t hosts = is_in_fleet() ? kHostsMax : std::min(turn_.of, kHostsMax);
+  return std::bit_floor(std::clamp(pieces / (kRunsPerHost * hosts), 1U, std::min(most, kRunPiecesMax)));
+}
+
+PieceChoice::Range PieceChoice::run_around(std::uint32_t piece, std::uint32_t run, const Bitfield& theirs) const {
+  // A node should not send what an agent has.
+  const auto fits = [&](std::uint32_t other) {
+    return other / run == piece / run && is_open(other) && theirs.test(other) &&
+           (leechers_having_[piece] > 0 || leechers_having_[other] == 0);
+  };
+  Range around{.first = piece, .end = piece + 1};
+  if (run == 1) return around;
+  while (around.first > 0 && fits(around.first - 1)) --around.first;
+  while (around.end < theirs.size() && fits(around.end)) ++around.end;
+  return around;
 }
 
 std::optional<std::uint32_t> PieceChoice::only_at(const Bitfield& theirs) const {

@@ -17,6 +17,11 @@ namespace kraken::p2p::swarm {
 
 class PieceChoice {
  public:
+  struct Range {
+    std::uint32_t first = 0;
+    std::uint32_t end = 0;
+  };
+
   /// All that is missing in `have` is open.
   explicit PieceChoice(const Bitfield& have);
 
@@ -47,7 +52,8 @@ class PieceChoice {
   std::vector<std::uint32_t> awaited(MonotonicTime now, Duration least, const Bitfield& have);
   /// It is not this host's turn to get this piece from the origins, and no reader has waited too long yet.
   /// All wait for the same piece, and an origin that sent it to each would make the next one later still.
-  bool leaves_to_another(MonotonicTime now, const Options& options, Duration usual_service, std::uint32_t piece) const;
+  bool leaves_to_another(MonotonicTime now, const Options& options, Duration usual_service, std::uint32_t piece,
+                         std::uint32_t run) const;
   void set_turn(Turn turn) { turn_ = turn; }
   /// Too many fetch to know each other.
   bool is_in_fleet() const { return turn_.of == 0; }
@@ -62,6 +68,12 @@ class PieceChoice {
   std::optional<std::uint32_t> choose(MonotonicTime now, const Options& options, Duration usual_service, bool alone,
                                       const Bitfield& have, const Connection& giver, const Bitfield& theirs, Rng& rng);
 
+  /// How many of a blob's `pieces` make a run: at most `most`, and few enough that all downloaders have runs to
+  /// exchange.
+  std::uint32_t run_length(std::uint32_t pieces, std::uint32_t most) const;
+  /// The chosen piece and its open neighbours in `theirs`, within one aligned run.
+  Range run_around(std::uint32_t piece, std::uint32_t run, const Bitfield& theirs) const;
+
  private:
   struct Reader {
     std::uint32_t position = 0;
@@ -69,14 +81,10 @@ class PieceChoice {
     MonotonicTime head_since{};
     std::uint32_t advance(MonotonicTime now, const Bitfield& have);
   };
-  struct Range {
-    std::uint32_t first = 0;
-    std::uint32_t end = 0;
-  };
   /// The open pieces of this word that lie in the range.
   std::uint64_t open_in(std::uint32_t word, Range range) const;
   void count_leecher(const Bitfield& bitfield, bool more);
-  std::optional<std::uint32_t> in_turn(Rng& rng) const;
+  std::optional<std::uint32_t> in_turn(std::uint32_t run, Rng& rng) const;
   std::optional<std::uint32_t> for_fleet(const Options& options, const Bitfield& theirs, Rng& rng) const;
   std::optional<std::uint32_t> lowest(const Bitfield& theirs, std::uint32_t first, std::uint32_t last) const;
   std::optional<std::uint32_t> rarest(const Bitfield& theirs, Range among, std::uint32_t candidates_max,

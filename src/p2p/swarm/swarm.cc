@@ -194,6 +194,7 @@ bool Swarm::connected(MonotonicTime now, ConnectionId id, const PeerInfo& peer, 
   if (connection.done) peers_.completed(peer.peer_id);
   choice_.set_turn(peers_.turn(options_));
   connections_.add(id, std::move(connection));
+  set_run_max(id, path.run_max);
   make_offers(now);
   ask_all(now);
   return true;
@@ -240,6 +241,13 @@ void Swarm::peer_has(MonotonicTime now, ConnectionId id, std::uint32_t piece) {
   if (has_met_origin_) spare_origin(now, id, *connection, piece);
   // Only this neighbour can be asked for more than before.
   if ((connection->queued() < limit_each_ || connection->is_source()) && choice_.is_open(piece)) ask_all(now);
+}
+
+void Swarm::peer_has(MonotonicTime now, ConnectionId id, std::span<const std::uint32_t> pieces) {
+  Connection* connection = connections_.find(id);
+  if (connection == nullptr) return;
+  for (const std::uint32_t piece : pieces) learn(*connection, piece);
+  for (const std::uint32_t piece : pieces) peer_has(now, id, piece);
 }
 
 void Swarm::gave(MonotonicTime now, ConnectionId id, std::uint32_t piece) {
@@ -345,7 +353,14 @@ bool Swarm::may_write(ConnectionId id, std::uint32_t piece) const {
   return !verified_ && !have_.test(piece) && receiver_[piece] == id.value();
 }
 
-void Swarm::piece_good(MonotonicTime now, ConnectionId id, std::uint32_t piece) {
+void Swarm::set_run_max(ConnectionId id, std::uint32_t pieces) {
+  Connection* connection = connections_.find(id);
+  if (connection == nullptr) return;
+  const bool accepts_many = connection->in_transit_max > kLegacyRequestsMax;
+  connection->run = static_cast<std::uint8_t>(accepts_many ? choice_.run_length(have_.size(), pieces) : 1);
+}
+
+void Swarm::piece_good(MonotonicTime now, ConnectionId id, std::uint32_t piece, std::uint32_t count) {
   Connection* connection = connections_.find(id);
   if (connection == nullptr || !may_write(id, piece)) return;
   connection->heard = now;
@@ -355,28 +370,30 @@ void Swarm::piece_good(MonotonicTime now, ConnectionId id, std::uint32_t piece) 
     break;
   }
   connection->paid = connection->last_piece = now;
-  connection->count_delivery(now);
-  connection->forget_request(piece);
+  connection->count_delivery(now, count);
+  for (std::uint32_t i = 0; i < count; ++i) connection->forget_request(piece + i);
   stall_.reset(now);
   if (!connection->is_leecher()) stall_.seeder_delivered();
-  add_piece(now, id, piece);
+  add_piece(now, id, piece, count);
 }
 
-void Swarm::add_piece(MonotonicTime now, ConnectionId from, std::uint32_t piece) {
-  receiver_[piece] = kNobody;
-  holder_[piece] = kNobody;
-  choice_.set_open(piece, false);
-  have_.set(piece);
-  const bool was_needed = needed_.test(piece);
-  needed_.set(piece, false);
-  std::erase(moved_, piece);
-  ++stats_.good_pieces;
-  abstains_since_.reset();
-  for (std::size_t at = 0; at < connections_.size(); ++at) {
-    Connection& neighbour = connections_[at];
-    if (was_needed && neighbour.bitfield.test(piece)) --neighbour.useful_pieces;
-    if (connections_.id(at) != from) actions_.emplace_back(SendHave{connections_.id(at), piece});
+void Swarm::add_piece(MonotonicTime now, ConnectionId from, std::uint32_t piece, std::uint32_t count) {
+  for (const std::uint32_t end = piece + count; piece < end; ++piece) {
+    receiver_[piece] = kNobody;
+    holder_[piece] = kNobody;
+    choice_.set_open(piece, false);
+    have_.set(piece);
+    const bool was_needed = needed_.test(piece);
+    needed_.set(piece, false);
+    std::erase(moved_, piece);
+    ++stats_.good_pieces;
+    for (std::size_t at = 0; at < connections_.size(); ++at) {
+      Connection& neighbour = connections_[at];
+      if (was_needed && neighbour.bitfield.test(piece)) --neighbour.useful_pieces;
+      if (connections_.id(at) != from) actions_.emplace_back(SendHave{connections_.id(at), piece});
+    }
   }
+  abstains_since_.reset();
   ask_all(now);
 }
 
@@ -492,20 +509,22 @@ void Swarm::ask_all(MonotonicTime now) {
 bool Swarm::ask(MonotonicTime now, ConnectionId id, Connection& connection) {
   const bool alone = peers_.dialing_leechers() == 0;
   const Bitfield allowed = connection.is_far ? importable(now, connection) : Bitfield();
-  const auto piece =
-      choice_.choose(now, options_, silence_.usual_service(), alone, have_, connection, connection.is_far ? allowed : connection.bitfield, rng_);
+  const Bitfield& theirs = connection.is_far ? allowed : connection.bitfield;
+  if (connection.run > 1 && connection.room() < connection.run) return false;
+  const auto piece = choice_.choose(now, options_, silence_.usual_service(), alone, have_, connection, theirs, rng_);
   if (!piece) return false;
-  request(now, id, connection, *piece);
+  const auto [first, end] = choice_.run_around(*piece, is_background_ || yields_ ? 1 : connection.run, theirs);
+  for (std::uint32_t next = first; next < end; ++next) request(now, id, connection, next, next > first);
   return true;
 }
 
-void Swarm::request(MonotonicTime now, ConnectionId id, Connection& connection, std::uint32_t piece) {
+void Swarm::request(MonotonicTime now, ConnectionId id, Connection& connection, std::uint32_t piece, bool joins) {
   holder_[piece] = id.value();
   choice_.set_open(piece, false);
   if (connection.asked == 0) connection.paid = now;
   connection.add_request(now, piece);
   requested_at_ = now;
-  actions_.emplace_back(SendRequest{id, piece});
+  actions_.emplace_back(SendRequest{id, piece, joins});
 }
 
 // --- time

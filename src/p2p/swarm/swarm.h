@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <utility>
 #include <variant>
@@ -44,6 +45,7 @@ struct Dial {
 struct SendRequest {
   ConnectionId connection;
   std::uint32_t piece;
+  bool joins = false;  // the request before it, as part of a run
 };
 struct SendCancel {
   ConnectionId connection;
@@ -120,6 +122,7 @@ class Swarm {
 
   // What the peer of a connection said. Unknown connections are ignored. REQUIRES: piece < piece count.
   void peer_has(MonotonicTime now, ConnectionId id, std::uint32_t piece);
+  void peer_has(MonotonicTime now, ConnectionId id, std::span<const std::uint32_t> pieces);
   /// Changes nothing. For a simulator, which has thousands of swarms and knows which connections speak next.
   void prefetch(ConnectionId id) const { __builtin_prefetch(connections_.find(id)); }
   /// The step after that: what peer_has will look at.
@@ -138,8 +141,10 @@ class Swarm {
   void payload_ends(MonotonicTime now, ConnectionId id);
   /// False if meanwhile another connection took the piece over: drop the rest. REQUIRES: after payload_begins gave kTake.
   bool may_write(ConnectionId id, std::uint32_t piece) const;
-  /// It is on the disk and its sum matched.
-  void piece_good(MonotonicTime now, ConnectionId id, std::uint32_t piece);
+  /// The connection is fast enough for so many adjacent pieces to travel as one. 1: it is not.
+  void set_run_max(ConnectionId id, std::uint32_t pieces);
+  /// It is on the disk and its sum matched, as are the others of its run.
+  void piece_good(MonotonicTime now, ConnectionId id, std::uint32_t piece, std::uint32_t count = 1);
   void piece_bad(MonotonicTime now, ConnectionId id, std::uint32_t piece);
   /// It was to be discarded, or this host could not store it (disk).
   void payload_dropped(MonotonicTime now, ConnectionId id, std::uint32_t piece);
@@ -223,14 +228,14 @@ class Swarm {
   static constexpr std::uint32_t kFallback = UINT32_MAX - 1;  // stands for a connection while a fetched piece is written
 
   void learn(Connection& connection, std::uint32_t piece);
-  void add_piece(MonotonicTime now, ConnectionId from, std::uint32_t piece);
+  void add_piece(MonotonicTime now, ConnectionId from, std::uint32_t piece, std::uint32_t count = 1);
   void ask_all(MonotonicTime now);
   void accept_offers(MonotonicTime now);
   void make_offers(MonotonicTime now);
   bool ask(MonotonicTime now, ConnectionId id, Connection& connection);
   Bitfield importable(MonotonicTime now, const Connection& far);
   std::uint64_t own_imports() const;
-  void request(MonotonicTime now, ConnectionId id, Connection& connection, std::uint32_t piece);
+  void request(MonotonicTime now, ConnectionId id, Connection& connection, std::uint32_t piece, bool joins = false);
   void withdraw(ConnectionId id, Connection& connection, std::uint32_t piece);
   void spare_origin(MonotonicTime now, ConnectionId id, Connection& neighbour, std::uint32_t piece);
   void move_to_idle(MonotonicTime now, ConnectionId id, Connection& neighbour, std::uint32_t piece);

@@ -44,8 +44,9 @@ void Swarm::hurry(MonotonicTime now, std::uint32_t piece) {
   std::optional<std::size_t> best;
   for (std::size_t at = 0; at < connections_.size(); ++at) {
     const Connection& other = connections_[at];
-    if (&other == late || !other.trusted() || !other.bitfield.test(piece) || other.asked > limit_each_) continue;
-    if (other.origin && choice_.leaves_to_another(now, options_, silence_.usual_service(), piece)) continue;
+    if (&other == late || !other.trusted() || !other.bitfield.test(piece) || other.has_more_requests_than(limit_each_))
+      continue;
+    if (other.origin && choice_.leaves_to_another(now, options_, silence_.usual_service(), piece, other.run)) continue;
     if (other.is_far && !importable(now, other).test(piece)) continue;
     const bool sends_in_vain = other.payload_since && !other.receiving;
     if (sends_in_vain || std::ranges::find(other.owed, piece) != other.owed.end()) continue;
@@ -82,7 +83,7 @@ void Swarm::spare_origin(MonotonicTime now, ConnectionId id, Connection& neighbo
   const bool is_crowded =
       choice_.is_in_fleet() && choice_.is_in_range(piece) && !origin->misses_cancels && origin->spared < kSparedMax;
   if (!is_crowded && !origin->is_source()) return;
-  if (!neighbour.trusted() || neighbour.asked > limit_each_) return;
+  if (!neighbour.trusted() || neighbour.has_more_requests_than(limit_each_)) return;
   ++origin->spared;
   withdraw(holder, *origin, piece);
   request(now, id, neighbour, piece);

@@ -83,7 +83,7 @@ TEST_F(Ingesting, ALongBodyGoesOnInLargePartsAndGivesTheirBuffersBack) {
   const std::string content = content_of(kSpan + 10 * kLarge + 17);
   EXPECT_EQ(append(test::Cluster::body(content)).value(), content.size());
   EXPECT_EQ(parts_, 1 + 10 + 1);  // this body never waits, so no alarm has its turn within a buffer
-  EXPECT_EQ(take_all(*large_).size(), LargeBuffers::kCount);
+  EXPECT_EQ(take_all(*large_).size(), LargeBuffers::kPerBodyMax);
   expect_stored(content);
 }
 
@@ -125,6 +125,12 @@ TEST_F(Ingesting, BodiesOfOddLengthsFollowEachOtherAndNothingIsReadBeyondOne) {
   ASSERT_FALSE(rest);
   EXPECT_EQ(rest.error().code, Code::kInvalidArgument);
   expect_stored(content);
+}
+
+TEST(LargeBuffers, FollowTheThreadsAndTheMemory) {
+  EXPECT_EQ(LargeBuffers::count_for(4, 16ULL << 30), 6U);
+  EXPECT_EQ(LargeBuffers::count_for(32, 16ULL << 30), 48U);
+  EXPECT_EQ(LargeBuffers::count_for(32, 512 << 20), 8U);
 }
 
 TEST(LargeBuffers, OnlyThoseThatRestAreGivenBackToTheSystem) {

@@ -185,7 +185,7 @@ TEST_F(HostilePeer, AHandshakeThatIsWrongIsClosedSilently) {
 
 TEST_F(HostilePeer, OneThatSaysNothingIsClosedAfterTheHandshakesTime) {
   SchedulerOptions quick;
-  quick.handshake_timeout = 100ms;
+  quick.tuning.handshake_timeout = 100ms;
   Peer impatient(nullptr, quick);
   RawPeer peer(impatient.scheduler->port());
   EXPECT_EQ(peer.read(1), "");
@@ -214,7 +214,7 @@ TEST_F(HostilePeer, APartOfAPieceIsAnsweredWithStocksError) {
 TEST_F(HostilePeer, APartThatOnlyAPeerAskedForLeavesMemoryAgain) {
   MemoryTracker tracker;
   SchedulerOptions brief;
-  brief.seeder_tti = 50ms;
+  brief.tuning.seeder_tti = 50ms;
   Peer agent(&tracker, brief);
   Bitfield some(3);
   some.set(1);
@@ -360,6 +360,58 @@ TEST_F(HostilePeer, WrongMidstatesSpoilNoDownloadAndAreNotPassedOn) {
   const auto right = std::make_shared<Midstates>();
   BlobHasher(right).update(blob);
   EXPECT_EQ(std::get<PiecePayload>(*given).midstates, right->encode(0, kPiece));
+}
+
+TEST_F(HostilePeer, OnlyRequestsThatJoinShareAPayload) {
+  for (const bool joins : {false, true}) {
+    RawPeer peer(seeder.scheduler->port());
+    peer.send(encode(hello()));
+    ASSERT_TRUE(peer.read_message());
+    peer.send(encode(PieceRequest{1, 0, 64 * 1024}) + encode(PieceRequest{2, 0, 64 * 1024, joins}));
+    const auto payload = std::get<PiecePayload>(peer.read_message().value());
+    EXPECT_EQ(payload.run(), (PieceRun{1, joins ? 2U : 1U}));
+    EXPECT_TRUE(peer.read(payload.length) == content.substr(64 * 1024, payload.count * 64 * 1024));
+  }
+}
+
+TEST_F(HostilePeer, ARunIsKeptOnlyIfEveryByteIsRight) {
+  for (const bool has_hashes : {false, true}) {
+    for (const std::size_t wrong_at : {std::size_t{0}, std::size_t{100'000}, content.size() - 1, content.size()}) {
+      MemoryTracker tracker;
+      tracker.know(metainfo, has_hashes ? piece_hashes(content, 64 * 1024) : std::vector<PieceHash>());
+      RawSeeder raw;
+      const Handshake greeting = hello(true);
+      tracker.add(infohash, {greeting.peer_id, "127.0.0.1", raw.port(), true, true});
+      Peer leecher(&tracker);
+      const auto handle = leecher.download(metainfo.digest).value();
+      RawPeer peer = raw.accept();
+      ASSERT_TRUE(peer.read_message());
+      peer.send(encode(greeting));
+      for (int request = 0; request < 3; ++request) ASSERT_TRUE(peer.read_message());
+      std::string sent = content;
+      if (wrong_at < sent.size()) ++sent[wrong_at];
+      peer.send(encode(PiecePayload{0, 3 * 64 * 1024, "", 3}) + sent);
+      ASSERT_TRUE(peer.closed());
+      EXPECT_EQ(leecher.stats().bad_pieces, sent == content ? 0U : 1U) << wrong_at;
+      EXPECT_TRUE(leecher.store.read(metainfo.digest) == (sent == content ? content : "")) << wrong_at;
+    }
+  }
+}
+
+TEST_F(HostilePeer, RunsAndMidstatesHaveLimits) {
+  const std::vector<Row> rows = {
+      {"a run beyond the blob", encode(PiecePayload{2, 2 * 64 * 1024, "", 2}), "bad_index"},
+      {"a run of another length", encode(PiecePayload{0, 64 * 1024, "", 2}), "bad_length"},
+      {"too many pieces", encode(PiecePayload{0, 64 * 1024, "", 17}), "bad_length"},
+      {"too many midstates", encode(MoreMidstates{std::string(2 * Midstates::kBytes, 'x')}), "bad_length"},
+  };
+  for (const Row& row : rows) {
+    const double before = breaches(row.reason);
+    RawPeer peer(seeder.scheduler->port());
+    peer.send(encode(hello()) + row.bytes);
+    EXPECT_TRUE(peer.closed()) << row.name;
+    EXPECT_EQ(breaches(row.reason), before + 1) << row.name;
+  }
 }
 
 TEST_F(HostilePeer, ASeederThatIsFrozenLosesItsRequestsToAnotherWithinASecond) {
@@ -514,7 +566,7 @@ TEST_F(PeerWithoutARight, DoesNotKeepThoseWhoHaveOneFromTheBlob) {
   no_rights.know(metainfo);
   no_rights.add(infohash, giver.info(true));
   SchedulerOptions impatient = asking();
-  impatient.leecher_tti = 1s;
+  impatient.tuning.leecher_tti = 1s;
   Peer stranger(&no_rights, impatient);
   auto refused = stranger.download(metainfo.digest);
   ASSERT_TRUE(refused);

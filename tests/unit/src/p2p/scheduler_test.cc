@@ -118,7 +118,7 @@ TEST(Scheduler, AReaderGetsBytesInOrderWhileTheyArriveAndTheLastPieceAfterTheWho
   MemoryTracker tracker;
   Peer origin(nullptr);
   SchedulerOptions slow;
-  slow.ingress_bytes_per_second = 4 << 20;
+  slow.tuning.ingress_bytes_per_second = 4 << 20;
   Peer agent(&tracker, slow);
   const Blob blob(16 * 256 * 1024 + 5);
   offer(tracker, origin, blob);
@@ -293,7 +293,7 @@ TEST(Scheduler, RemovingATorrentFailsItsDownloads) {
 TEST(Scheduler, ADownloadThatGetsNothingFailsAfterTheLeecherTti) {
   MemoryTracker tracker;
   SchedulerOptions impatient;
-  impatient.leecher_tti = 300ms;
+  impatient.tuning.leecher_tti = 300ms;
   Peer agent(&tracker, impatient);
   const Blob blob(64 * 1024, 64 * 1024);
   tracker.know(blob.metainfo);
@@ -308,14 +308,14 @@ TEST(Scheduler, SettingsCanBeReplacedInTheMiddleOfADownload) {
   MemoryTracker tracker;
   Peer origin(nullptr);
   SchedulerOptions slow;
-  slow.ingress_bytes_per_second = 1 << 20;
+  slow.tuning.ingress_bytes_per_second = 1 << 20;
   Peer agent(&tracker, slow);
   const Blob blob(64 * 64 * 1024, 64 * 1024);
   offer(tracker, origin, blob);
   auto handle = agent.download(blob.metainfo.digest);
   ASSERT_TRUE(handle);
   ASSERT_TRUE(eventually([&] { return agent.stats().bytes_from_origins > 0; }));
-  SchedulerOptions fast;
+  Tuning fast;
   fast.swarm.refused_pause = 50ms;
   ASSERT_TRUE(net::block_on(agent.loop.executor(), agent.scheduler->reconfigure(fast)));
   auto done = agent.wait(*handle);

@@ -61,8 +61,8 @@ class FileTorrent final : public Torrent {
   std::shared_ptr<Midstates> midstates() const override { return midstates_; }
   void damaged(std::uint32_t) override { ++damage; }
   bool finished() const override { return finished_; }
-  Result<> mark(std::uint32_t) override {
-    ++marks;
+  Result<> mark(std::uint32_t, std::uint32_t count) override {
+    marks += static_cast<int>(count);
     return {};
   }
   Result<> finish() override {

@@ -73,6 +73,33 @@ class StoreTest : public ::testing::Test {
   std::unique_ptr<Store> store_;
 };
 
+TEST_F(StoreTest, AdoptedPiecesCountAsAppendedOnes) {
+  constexpr std::size_t kPiece = 256 << 10;
+  const std::string content = bytes(9 * kPiece + 40'000);
+  const MetaInfo metainfo = make_metainfo(content, kPiece);
+  std::vector<Sha256State> states;
+  BlobHasher(std::make_shared<Midstates>(), [&](const Sha256State& state) { states.push_back(state); }).update(content);
+  for (const std::uint32_t adopted : {3U, 10U}) {
+    const auto upload = store_->create_upload(std::to_string(adopted), content.size()).value();
+    const std::string_view front = std::string_view(content).substr(0, adopted * kPiece);
+    ASSERT_TRUE(file::write_at(upload->fd(), front, 0));
+    upload->midstate_log()->put(0, std::span(states).first(front.size() / Midstates::kLaneBytes));
+    for (std::uint32_t piece = 0; piece < adopted; ++piece) {
+      const auto digest = piece == 9 ? std::optional(metainfo.digest) : std::nullopt;
+      ASSERT_TRUE(upload->adopt({{{metainfo.piece_bytes(piece), metainfo.piece_sums[piece]}}, digest}));
+    }
+    if (front.size() < content.size()) ASSERT_TRUE(upload->append(content.substr(front.size())));
+    EXPECT_FALSE(upload->finish(Digest::of("another blob")));
+    ASSERT_TRUE(upload->finish(metainfo.digest));
+    EXPECT_EQ(upload->piece_sums(kPiece), metainfo.piece_sums);
+    EXPECT_EQ(store_->in_flight_bytes(), 0U);
+    ASSERT_TRUE(upload->place());
+    const auto hashes = store_->open_midstates(metainfo.digest)->hashes(metainfo, 0, 9).value();
+    for (std::size_t piece = 0; piece < hashes.size(); ++piece) EXPECT_EQ(hashes[piece], states[8 * piece + 7]);
+    ASSERT_TRUE(store_->remove(metainfo.digest));
+  }
+}
+
 TEST_F(StoreTest, ASmallIntactBlobIsInMemoryOnceItWasPlacedOrRead) {
   const std::string small = bytes(Store::kSmallBytes);
   const std::string damaged = bytes(5000);

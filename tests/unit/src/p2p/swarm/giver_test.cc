@@ -19,6 +19,16 @@ GiverOptions slots(std::uint32_t count) {
   return options;
 }
 
+TEST(Giver, ARunEndsAtAGapAndAtItsLimit) {
+  Giver giver;
+  for (std::uint32_t piece = 0; piece < 8; ++piece) giver.requested(1s, id(1), piece, 0, 128 << 10, 0, Scarcity::kCommon, piece > 0);
+  giver.cancelled(id(1), 6);
+  std::string runs;
+  for (; giver.waiting() > 0; giver.finished(id(1)))
+    for (const Upload& upload : giver.take(1s)) runs += fmt::format("{}+{} ", upload.piece, upload.count);
+  EXPECT_EQ(runs, "0+4 4+2 7+1 ");
+}
+
 TEST(Giver, ServesTheNeediestNeighbourFirst) {
   Giver giver(slots(1));
   MonotonicTime now = 1s;

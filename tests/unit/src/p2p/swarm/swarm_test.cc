@@ -803,5 +803,37 @@ TEST(Swarm, TheShareOfANeighbourGrowsWithWhatItSaysAndWhatItWasGiven) {
   EXPECT_EQ(f.swarm.connections(), 1U);
 }
 
+/// The lengths of the runs that were requested.
+std::vector<std::uint32_t> runs_requested(Swarm& swarm) {
+  std::vector<std::uint32_t> lengths;
+  for (const Action& action : swarm.take())
+    if (const auto* request = std::get_if<SendRequest>(&action)) ++(request->joins ? lengths.back() : lengths.emplace_back());
+  return lengths;
+}
+
+TEST(Swarm, OnlyAFastPeerThatQueuesManyRequestsIsAskedForRuns) {
+  const auto runs = [](std::uint32_t count, Path path) {
+    Fixture host(std::string(count, '.'));
+    host.swarm.connected(host.now, id(1), info(1, true), true, Bitfield(count, true), path);
+    return runs_requested(host.swarm);
+  };
+  EXPECT_EQ(runs(128, {.requests_max = kRequestsMax, .run_max = 16}), std::vector(5, 16U));
+  EXPECT_EQ(runs(128, {.requests_max = kRequestsMax, .run_max = 1}), std::vector(5, 1U));
+  EXPECT_EQ(runs(128, {.requests_max = kLegacyRequestsMax, .run_max = 16}), std::vector(5, 1U));
+  EXPECT_EQ(runs(8, {.requests_max = kRequestsMax, .run_max = 16}), std::vector(2, 4U));
+  EXPECT_EQ(runs(1024, {.requests_max = kRequestsMax, .in_transit = 186, .run_max = 16}), std::vector(kRequestsMax / 16, 16U));
+}
+
+TEST(Swarm, PiecesThatAreAnnouncedTogetherAreRequestedTogether) {
+  Fixture host(std::string(64, '.'));
+  host.swarm.connected(host.now, id(1), info(1), true, Bitfield(64), {.requests_max = kRequestsMax, .run_max = 4});
+  host.swarm.peer_has(host.now, id(1), std::vector<std::uint32_t>{8, 9, 10, 11});
+  EXPECT_EQ(runs_requested(host.swarm), std::vector(1, 4U));
+  for (std::uint32_t piece = 8; piece < 12; ++piece) ASSERT_EQ(host.swarm.payload_begins(host.now, id(1), piece), Payload::kTake);
+  host.swarm.piece_good(host.now, id(1), 8, 4);
+  EXPECT_EQ(host.swarm.have().count(), 4U);
+  EXPECT_EQ(host.swarm.queued(), 0U);
+}
+
 }  // namespace
 }  // namespace kraken::p2p::swarm
