@@ -3,11 +3,12 @@ kraken_library(kraken_bench SOURCES http_client.cc load.cc probe.cc DEPS kraken_
 foreach(program IN ITEMS http_rate http_probe blob_push blob_pull blob_hash)
   kraken_executable(${program} SOURCES ${program}.cc DEPS kraken_bench kraken_src_core CLI11::CLI11)
 endforeach()
+kraken_executable(floor SOURCES floor.cc DEPS kraken_src_core CLI11::CLI11 OpenSSL::SSL)
 kraken_executable(fill_repository SOURCES fill_repository.cc
   DEPS kraken_src_metadata_state kraken_src_ring kraken_storage_blob kraken_storage_kv_memory kraken_storage_kv_rocksdb CLI11::CLI11)
 kraken_executable(fill_cache SOURCES fill_cache.cc DEPS kraken_src_metadata_state kraken_storage_kv_rocksdb CLI11::CLI11)
 kraken_optimize(fill_cache)
-add_custom_target(bench_programs DEPENDS fill_cache http_rate http_probe blob_push blob_pull blob_hash fill_repository)
+add_custom_target(bench_programs DEPENDS fill_cache floor http_rate http_probe blob_push blob_pull blob_hash fill_repository)
 
 # etcd is spoken to through gRPC, which scripts/bench installs and nothing else needs.
 find_program(KRAKEN_GRPC_PLUGIN grpc_cpp_plugin)

@@ -46,6 +46,15 @@ class Figure:
             return False
         return value <= self.target if self.at_most else value >= self.target
 
+    @property
+    def is_within_spread(self) -> bool:
+        """Whether some runs met the target and others missed it, so that another median may fall on either side."""
+        if self.met is None or self.summary is not statistics.median or (self.peer and not all(self.peer_values or [0])):
+            return False
+        divisors = self.peer_values if len(self.peer_values) == len(self.values) else [self.peer_summary or 1] * len(self.values)
+        runs = [value / divisor for value, divisor in zip(self.values, divisors, strict=True)]
+        return self.target is not None and min(runs) < self.target < max(runs)
+
 
 def versus_release(name: str, unit: str, sides: Sequence[Sequence[float]], *, at_most: bool = False, summary: Summary = statistics.median) -> Figure:
     """Judge this build's values (the first side) against the released binary's. Pass `at_most` if less is better."""

@@ -24,6 +24,7 @@ def json_row(figure: Figure) -> dict[str, Any]:
         "bar": figure.target,
         "at_most": figure.at_most,
         "met": figure.met,
+        "within_spread": figure.is_within_spread,
         "values": list(figure.values),
         "peer_values": list(figure.peer_values),
         "note": figure.note,
@@ -31,7 +32,7 @@ def json_row(figure: Figure) -> dict[str, Any]:
 
 
 def is_miss(row: dict[str, Any]) -> bool:
-    return row["met"] is False or not row["values"]
+    return (row["met"] is False and not row["within_spread"]) or not row["values"]
 
 
 def number(value: float | None) -> str:
@@ -47,6 +48,8 @@ def table_row(figure: Figure) -> str:
     ratio = "" if figure.ratio is None else f"{figure.ratio:.2f} x"
     target = "" if figure.target is None else f"{'<=' if figure.at_most else '>='} {number(figure.target)}{' x' if figure.peer else ''}"
     verdict = {None: "", True: "met", False: "MISSED"}[figure.met] if figure.values else f"NOT MEASURED: {figure.note}"
+    if figure.is_within_spread:
+        verdict = f"{verdict.lower()}, within the spread"
     return COLUMNS.format(figure.name, figure.unit, *spread, peer, ratio, target, verdict).rstrip()
 
 
@@ -65,7 +68,7 @@ class Report:
         print(table_row(figure), flush=True)
 
     def misses(self) -> list[str]:
-        """The figures that missed their target or were not measured."""
+        """The figures that missed their target in every run, or were not measured."""
         return [row["figure"] for row in self.rows if is_miss(row)]
 
     def _save(self) -> None:

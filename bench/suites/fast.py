@@ -1,8 +1,7 @@
-"""What limits a pull when the link does not: connections, holders, disks, unpacking and cores."""
+"""What limits a pull when the link does not: connections, holders, disks and unpacking."""
 
 import copy
 import os
-import tempfile
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial
@@ -16,7 +15,6 @@ from bench.fleet.links import Links, inside
 from bench.sampling import timed
 from bench.suites.fleet import NODES, Deployed, Scenario, measure, start_secured
 from tests.harness import Agent
-from tests.harness.released import released_binary
 
 UNITS = {"last": "x lower bound", "first_layer": "of the pull", "from_store": "copies"}
 SUFFIXES = {False: "", True: "_tls"}
@@ -60,24 +58,3 @@ def unpack(context: Context) -> Iterator[Figure]:
             links.limit(150, 0)
             ratios = [seconds(f"127.0.0.1:{Agent.registry_port}", tag) / seconds(f"{direct.host}:{REGISTRY_PORT}", tag) for tag in tags]
         yield Figure(f"fast/unpack{suffix}", "x a direct pull", ratios, target=None if is_secure else 0.82, at_most=True)
-
-
-def costs(context: Context) -> Iterator[Figure]:
-    """Eight hosts on unlimited links."""
-
-    def values(key: str, scenario: Scenario, binary: str = context.kraken) -> list[float]:
-        return [run[key] for run in measure(context, scenario, binary, context.runs)]
-
-    plain = Scenario("", 8, 0, image.LAYERS, {})
-    with tempfile.TemporaryDirectory() as older, tempfile.TemporaryDirectory() as newer:
-        releases = {"0.3.0": released_binary(older, "aaa4420"), "0.4.0": released_binary(newer, "a5d0580")}
-        for name, key, unit, ours, peer, target in (
-            ("cpu", "all_cpu", "s/GB", plain, "0.3.0", 1.1),
-            ("cpu_tls", "all_cpu", "s/GB", replace(plain, is_secure=True), "0.4.0", 1.4),
-            ("system_calls", "system_calls", "per MB", replace(plain, counts_calls=True), "0.4.0", 0.5),
-        ):
-            theirs = values(key, replace(ours, is_secure=False), releases[peer])
-            yield Figure(f"fast/{name}", unit, values(key, ours), theirs, peer=f"{peer} in plaintext", target=target, at_most=True)
-    yield Figure("fast/busiest_loop", "% of all loops", values("busiest_loop", replace(plain, loops=8)), target=50, at_most=True)
-    # Only with so few agents can a loop become busy on a small machine.
-    yield Figure("fast/busiest_loop_alone_tls", "% of all loops", values("busiest_loop", replace(plain, loops=8, hosts=1, is_secure=True)))

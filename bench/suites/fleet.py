@@ -15,7 +15,7 @@ from bench.context import Context
 from bench.figure import Figure, versus_release
 from bench.fleet import cold, image
 from bench.fleet.links import Links, inside
-from bench.fleet.threads import seconds_by_thread, system_calls
+from bench.fleet.threads import seconds_by_thread
 from bench.host.memory import touched_memory
 from tests.harness import Agent, Cluster, random_bytes, request, wait_for
 from tests.harness.client import SECURE
@@ -46,8 +46,7 @@ class Scenario:
     node_share: float = 1
     flow_share: float = 0  # each connection to the store
     disk_share: float = 0  # each cache disk
-    loops: int = 0  # of each agent; 0: the default
-    counts_calls: bool = False
+    piece_length: int = 0  # 0: the default
 
     def __call__(self, context: Context) -> Iterator[Figure]:
         ours = measure(context, self, context.kraken, context.fleet_runs)
@@ -119,8 +118,7 @@ def start_registries(cluster: Cluster, links: Links) -> None:
 def counters(cluster: Cluster, links: Links) -> dict[str, float]:
     requests = sum(node.metric("kr_http_requests_total") - node.metric("kr_http_requests_total", server="admin") for node in cluster.nodes if node.process)
     agents, nodes = seconds_by_thread(cluster.agents), seconds_by_thread(cluster.nodes)
-    loops = {name: seconds for name, seconds in agents.items() if name.startswith("loop/")}
-    return {"requests": requests, "agent_cpu": sum(agents.values()), "node_cpu": sum(nodes.values()), **loops, **links.traffic()}
+    return {"requests": requests, "agent_cpu": sum(agents.values()), "node_cpu": sum(nodes.values()), **links.traffic()}
 
 
 def idle_and_all_ticks() -> tuple[int, int]:
@@ -138,9 +136,7 @@ def race(cluster: Cluster, links: Links, scenario: Scenario, mbit: float, tag: s
     size = sum(scenario.layers)
     bound = size * 8 / (mbit * 1e6 * TCP_PAYLOAD) if mbit else 1
     first_layers: list[float] = []
-    calls: list[int] = []
-    counting = system_calls(cluster.agents, calls) if scenario.counts_calls else contextlib.nullcontext()
-    with touched_memory(size * scenario.hosts), counting, ThreadPoolExecutor(scenario.hosts) as pool:
+    with touched_memory(size * scenario.hosts), ThreadPoolExecutor(scenario.hosts) as pool:
         before = counters(cluster, links)
         ticks_before = idle_and_all_ticks()
         pulls = [pool.submit(pull, index) for index in range(scenario.hosts)]
@@ -150,12 +146,9 @@ def race(cluster: Cluster, links: Links, scenario: Scenario, mbit: float, tag: s
         idle, ticks = (now - then for now, then in zip(idle_and_all_ticks(), ticks_before, strict=True))
     time.sleep(0.5)  # the agents' final reports count too
     used = {key: value - before[key] for key, value in counters(cluster, links).items()}
-    loops = [value for key, value in used.items() if key.startswith("loop/")] or [1]
     return {
         "seconds": seconds,
         "first_layer": max(first_layers) / seconds,
-        "busiest_loop": 100 * max(loops) / sum(loops),
-        "system_calls": sum(calls) / (size * scenario.hosts / 1e6),
         "all_cpu": (used["agent_cpu"] + used["node_cpu"]) / (size * scenario.hosts / 1e9),
         "last": seconds / bound,
         "agent_cpu": used["agent_cpu"] / (size * scenario.hosts / 1e9),
@@ -182,8 +175,8 @@ def measure(context: Context, scenario: Scenario, binary: str | None, runs: int)
             links.count("across_zones", near, [place for place in links.nodes + links.hosts if place not in near])
         if scenario.cache_bytes:
             cluster.agent_yaml = f"  size: {scenario.cache_bytes}\n{cluster.agent_yaml}"
-        if scenario.loops:
-            cluster.agent_yaml += f"threads: {{loops: {scenario.loops}}}\n"
+        if scenario.piece_length:
+            cluster.node_yaml += f"metainfogen: {{piece_lengths: {{0: {scenario.piece_length}}}}}\n"
         rate = mbit * 1e6 * TCP_PAYLOAD / 8
         for agent in cluster.agents if scenario.disk_share else []:
             disks.enter_context(slow_file_system(agent.folder, int(rate * scenario.disk_share)))

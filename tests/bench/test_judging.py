@@ -3,6 +3,7 @@
 import pytest
 
 from bench.figure import Figure, versus_release
+from bench.report import is_miss, json_row, table_row
 from bench.sampling import interleave, interleave_slices
 
 
@@ -26,6 +27,17 @@ def test_the_summary_applies_to_both_sides() -> None:
 @pytest.mark.parametrize("peer_values", [[], [0]])
 def test_a_peer_without_a_result_is_a_miss(peer_values: list[float]) -> None:
     assert Figure("f", "1/s", [5000], peer_values, peer="etcd", target=3).met is False
+
+
+@pytest.mark.parametrize(
+    ("values", "peer_values", "is_within"),
+    [([7, 9, 15], [10, 10, 10], True), ([7, 8, 9], [10, 10, 10], False), ([5, 10, 40], [10, 20, 80], False), ([7, 9, 15], [10], True), ([7, 9, 15], [0], False)],
+)
+def test_a_verdict_is_within_the_spread_if_runs_disagree(values: list[float], peer_values: list[float], is_within: bool) -> None:
+    figure = Figure("f", "MB/s", values, peer_values, peer="nginx", target=0.95)
+    assert figure.is_within_spread is is_within
+    assert table_row(figure).endswith("missed, within the spread" if is_within else "MISSED")
+    assert is_miss(json_row(figure)) is not is_within
 
 
 def test_zero_is_a_target() -> None:
