@@ -8,6 +8,17 @@ static_assert(Midstates::kSpanBytes % kUnitBytes == 0, "no unit lies in two span
 
 std::size_t units_in(std::uint64_t bytes) { return (bytes + kUnitBytes - 1) / kUnitBytes; }
 
+/// Where a piece is one lane, the piece hashes are the midstates. The smallest blobs have no others.
+std::shared_ptr<Midstates> midstates_for(const Session& session, PieceRun run) {
+  if (session.metainfo().piece_length != Midstates::kLaneBytes || run.count == 1) return session.midstates();
+  Sha256Lanes lanes{BlobHasher(nullptr).state()};
+  for (std::uint32_t piece = std::max(run.first, 1U); piece < run.end(); ++piece)
+    lanes[piece % lanes.size()] = session.info().hashes.at(piece - 1);
+  auto midstates = std::make_shared<Midstates>();
+  midstates->set(run.first / lanes.size(), lanes);
+  return midstates;
+}
+
 }  // namespace
 
 PieceProof::PieceProof(const Session& session, PieceRun run)
@@ -17,7 +28,7 @@ PieceProof::PieceProof(const Session& session, PieceRun run)
   BlobHasher::Observer observer;
   if (torrent_->midstate_log() != nullptr && range_.offset % Midstates::kLaneBytes == 0)
     observer = [this](const Sha256State& state) { states_.push_back(state); };
-  hasher_.emplace(session.midstates(), std::move(observer));
+  hasher_.emplace(midstates_for(session, run), std::move(observer));
   if (run.first > 0) hasher_->start_at(range_.offset, info.hashes.at(run.first - 1));
   const bool is_last = range_.end() == info.metainfo.length;
   expected_ = is_last ? last_piece_hash(info.metainfo.digest) : info.hashes.at(run.end() - 1);

@@ -22,7 +22,7 @@ constexpr Duration kProgressEvery = std::chrono::milliseconds(20);
 constexpr std::uint64_t kWriteBytesMin = 1 << 20;
 constexpr Duration kWriteTimeout = std::chrono::seconds(60);
 constexpr double kFastBytesPerSecond = 150e6;
-constexpr double kFastBytesMin = 384 * 1024;  // less may be a burst that a slow link allows
+constexpr double kFastBytesMin = 256 * 1024;  // less may be a burst that a slow link allows
 constexpr double kRecentWeight = 15.0 / 16;
 
 /// Firewalls forget an idle connection without telling either side.

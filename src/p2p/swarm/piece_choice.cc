@@ -173,7 +173,9 @@ std::uint32_t PieceChoice::run_length(std::uint32_t pieces, std::uint32_t most) 
   constexpr std::uint32_t kRunsPerHost = 2;
   constexpr std::uint32_t kHostsMax = 16;
   const std::uint32_t hosts = is_in_fleet() ? kHostsMax : std::min(turn_.of, kHostsMax);
-  return std::bit_floor(std::clamp(pieces / (kRunsPerHost * hosts), 1U, std::min(most, kRunPiecesMax)));
+  most = std::min(most, kRunPiecesMax);
+  // Less than a quarter of a full run is hashed sequentially.
+  return std::bit_floor(std::clamp(pieces / (kRunsPerHost * hosts), std::max(most / 4, 1U), most));
 }
 
 PieceChoice::Range PieceChoice::run_around(std::uint32_t piece, std::uint32_t run, const Bitfield& theirs) const {

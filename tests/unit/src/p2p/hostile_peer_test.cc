@@ -398,6 +398,26 @@ TEST_F(HostilePeer, ARunIsKeptOnlyIfEveryByteIsRight) {
   }
 }
 
+TEST_F(HostilePeer, ARunOfTheShortestPiecesIsHashedByItsPieceHashes) {
+  const std::string blob = random_blob(4 * Midstates::kLaneBytes, 5);
+  const MetaInfo small = make_metainfo(blob, Midstates::kLaneBytes);
+  MemoryTracker tracker;
+  tracker.know(small, piece_hashes(blob, small.piece_length));
+  RawSeeder raw;
+  const Handshake greeting{small.infohash(), small.digest, random_peer_id(), Bitfield(4, true).encode(), "test/ns", {}};
+  tracker.add(small.infohash(), {greeting.peer_id, "127.0.0.1", raw.port(), true, true});
+  const auto& spans = metrics::counter("kr_sha256_spans_total", "", {{"midstates", "right"}});
+  const double before = spans.value();
+  Peer leecher(&tracker);
+  const auto handle = leecher.download(small.digest).value();
+  RawPeer peer = raw.accept();
+  peer.send(encode(greeting));
+  for (int message = 0; message < 5; ++message) ASSERT_TRUE(peer.read_message());
+  peer.send(encode(PiecePayload{0, static_cast<std::uint32_t>(blob.size()), "", 4}) + blob);
+  ASSERT_TRUE(leecher.wait(handle));
+  EXPECT_EQ(spans.value() - before, can_hash_side_by_side() ? 0.25 : 0);
+}
+
 TEST_F(HostilePeer, RunsAndMidstatesHaveLimits) {
   const std::vector<Row> rows = {
       {"a run beyond the blob", encode(PiecePayload{2, 2 * 64 * 1024, "", 2}), "bad_index"},

@@ -14,11 +14,6 @@ double spans_hashed_side_by_side() {
   return metrics::counter("kr_sha256_spans_total", "", {{"midstates", "right"}}).value();
 }
 
-bool can_hash_side_by_side() {
-  Sha256Lanes lanes{};
-  return sha256_lanes(lanes, std::string(64 * lanes.size(), 'x').data(), 64);
-}
-
 struct Seeded {
   Seeded(std::size_t bytes, std::uint64_t piece_length)
       : content(random_blob(bytes, 7)), metainfo(make_metainfo(content, piece_length)) {

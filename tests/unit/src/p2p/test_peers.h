@@ -42,6 +42,11 @@ inline std::vector<PieceHash> piece_hashes(std::string_view blob, std::size_t pi
   return hashes;
 }
 
+inline bool can_hash_side_by_side() {
+  Sha256Lanes lanes{};
+  return sha256_lanes(lanes, std::string(64 * lanes.size(), 'x').data(), 64);
+}
+
 using kraken::test::TemporaryFolder;
 
 class FileTorrent final : public Torrent {
