@@ -318,8 +318,13 @@ void Fleet::read_on(Member& member) {
   const Layer& layer = layer_of(static_cast<std::uint32_t>(&member - members_.data()));
   const std::uint32_t first = layer.first_pieces;
   Outcome& outcome = result_.hosts[member.host - shape_.origins];
-  const Duration waited = queue_.now() - std::exchange(member.read_at, queue_.now());
-  outcome.waited = std::max(outcome.waited, waited);
+  MonotonicTime since = std::exchange(member.read_at, queue_.now());
+  outcome.waited_behind = std::max(outcome.waited_behind, queue_.now() - since);
+  // A later layer yields on purpose, so its wait counts in full only once the earlier ones are complete.
+  for (const Member* earlier = &member - (&member - members_.data()) % std::ssize(layers_); earlier < &member;
+       ++earlier)
+    since = std::max(since, earlier->swarm.has_all() ? earlier->read_at : queue_.now());
+  outcome.waited = std::max(outcome.waited, queue_.now() - since);
   const std::chrono::duration<double> hashing(static_cast<double>((member.prefix - before) * layer.piece_bytes) /
                                               shape_.hashed_per_second);
   member.hashed_at = std::max(member.hashed_at, queue_.now()) + std::chrono::duration_cast<Duration>(hashing);

@@ -36,6 +36,7 @@ struct Outcome {
   Duration started{};                 // since it joined: what it asked for first
   Duration first_layer{};             // since it joined
   Duration waited{};                  // the longest of its clients for their next piece
+  Duration waited_behind{};           // the same, including layers that yield to earlier ones
   Duration stood_still{};             // the longest that a layer got no byte, once it had a first piece
   Duration hashed{};                  // since it joined: the last byte, with Shape::hashed_per_second
   MonotonicTime changed_at{};         // when it became slow or vanished; zero: never

@@ -97,8 +97,8 @@ TEST_P(SwarmSimSeed, NoClientWaitsASecondThoughGiversSlowDownAndVanish) {
   EXPECT_GT(measured.taken_away, 0U);
   for (const Outcome& host : measured.hosts) {
     EXPECT_TRUE(host.vanished || host.completed);
-    EXPECT_LT(host.waited, 1s);
-    EXPECT_LE(host.stood_still, host.waited);
+    EXPECT_LT(host.waited_behind, 1s);
+    EXPECT_LE(host.stood_still, host.waited_behind);
   }
   EXPECT_GT(std::ranges::max(measured.hosts, {}, &Outcome::stood_still).stood_still, 0s);
 }

@@ -10,6 +10,8 @@ namespace kraken::swarm_sim {
 
 namespace {
 
+constexpr double kIdleResponseSeconds = 5;  // after which an agent sends single bytes to keep its client waiting
+
 double seconds(Duration duration) { return std::chrono::duration<double>(duration).count(); }
 
 /// What all hosts together can have sent until `time`, with those that slowed down or vanished.
@@ -89,6 +91,7 @@ Report report(const Shape& shape, const Measured& measured) {
   std::vector<double> started;
   double hashed = 0;
   double waited = 0;
+  double waited_behind = 0;
   double stood_still = 0;
   std::vector<std::vector<double>> zones(shape.zones);
   std::size_t unfinished = 0;
@@ -102,6 +105,7 @@ Report report(const Shape& shape, const Measured& measured) {
     if (shape.first_share > 0) started.push_back(seconds(host.started));
     hashed = std::max(hashed, seconds(host.hashed));
     waited = std::max(waited, seconds(host.waited));
+    waited_behind = std::max(waited_behind, seconds(host.waited_behind));
     stood_still = std::max(stood_still, seconds(host.stood_still));
     zones[host.zone].push_back(seconds(*host.completed));
   }
@@ -117,6 +121,7 @@ Report report(const Shape& shape, const Measured& measured) {
   if (hashed > 0) {
     table.add_time("hashed, last", hashed);
     table.add_figure("wait for a piece", waited, shape.piece_wait_max);
+    table.add_figure("the same in later layers", waited_behind, shape.piece_wait_max > 0 ? kIdleResponseSeconds : 0);
     table.add_figure("download stood still", stood_still, shape.still_max);
   }
   table.add_figure("copies from nodes", measured.copies, shape.copies_max);

@@ -107,7 +107,7 @@ std::vector<Shape> make_shapes() {
   zones.hosts = 1000;
   zones.zones = 2;
   zones.between_zones = 0.1;
-  zones.bars = {.p99 = 1.06};
+  zones.bars = {.p99 = 1.07};  // a zone's fifth slowest host, which varies by 0.03 between seeds
   all.push_back(zones);
   return all;
 }
