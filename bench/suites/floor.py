@@ -53,10 +53,6 @@ def least(context: Context, is_secure: bool) -> dict[str, float]:
         return {name: statistics.median(hop(*work) for _ in range(context.runs)) for name, work in HOPS.items()}
 
 
-def pulls(context: Context, scenario: Scenario) -> list[float]:
-    return [run["all_cpu"] for run in measure(context, scenario, context.kraken, context.runs)]
-
-
 def pushes(context: Context, is_secure: bool, count: int, size: int, select: Callable[[Cluster], dict[str, float]], total: Callable[[list[float]], float]) -> list[float]:
     """`count` layers go to one node at once. The result is the `total` of the threads that `select` returns."""
 
@@ -79,20 +75,28 @@ def pushes(context: Context, is_secure: bool, count: int, size: int, select: Cal
 
 def costs(is_secure: bool, context: Context) -> Iterator[Figure]:
     def figure(name: str, values: list[float], minimum: float) -> Figure:
-        suffix = "_tls" if is_secure else ""
         return Figure(f"floor/{name}{suffix}", "s/GB", values, [minimum], peer="a minimal program", target=TARGETS[is_secure][name], at_most=True)
 
+    def pulls(name: str, scenario: Scenario, minimum: float) -> Iterator[Figure]:
+        runs = measure(context, scenario, context.kraken, context.runs)
+        totals[name] = [run["all_cpu"] for run in runs]
+        yield figure(name, totals[name], minimum)
+        yield Figure(f"floor/{name}{suffix}_agents", "s/GB", [run["agent_cpu"] for run in runs])
+        # Per GB that the nodes fetch, or else send.
+        yield Figure(f"floor/{name}{suffix}_nodes", "s/GB", [(run["all_cpu"] - run["agent_cpu"]) * HOSTS / (1 if scenario.store else run["copies"]) for run in runs])
+
+    suffix = "_tls" if is_secure else ""
+    totals: dict[str, list[float]] = {}
     hops = least(context, is_secure)
     stored = hops["source"] + (NODES - 1) * hops["copy"]
     layer = Scenario("", HOSTS, 0, [LAYER_BYTES], {}, is_secure=is_secure)
-    usual = pulls(context, layer)
-    yield figure("layer", usual, hops["pull"])
-    yield figure("image", pulls(context, replace(layer, layers=image.LAYERS)), hops["pull"])
-    yield figure("cold", pulls(context, replace(layer, store="upstream")), hops["pull"] + stored / HOSTS)
+    yield from pulls("layer", layer, hops["pull"])
+    yield from pulls("image", replace(layer, layers=image.LAYERS), hops["pull"])
+    yield from pulls("cold", replace(layer, store="upstream"), hops["pull"] + stored / HOSTS)
     yield figure("push", pushes(context, is_secure, 1, LAYER_BYTES, lambda cluster: seconds_by_thread(cluster.nodes), sum), stored)
     if is_secure:
         return
     busiest = pushes(context, False, 6, 40 << 20, lambda cluster: seconds_by_thread(cluster.nodes[:1]), max)
     yield Figure("floor/six_pushes_busiest_thread", "s/GB", busiest, [hops["source"]], peer="a minimal program", target=0.3, at_most=True)
-    long_pieces = pulls(context, replace(layer, piece_length=LARGEST_PIECE))
-    yield Figure("floor/long_pieces", "s/GB", long_pieces, usual, peer="the usual pieces", target=1.1, at_most=True)
+    long_pieces = [run["all_cpu"] for run in measure(context, replace(layer, piece_length=LARGEST_PIECE), context.kraken, context.runs)]
+    yield Figure("floor/long_pieces", "s/GB", long_pieces, totals["layer"], peer="the usual pieces", target=1.1, at_most=True)
