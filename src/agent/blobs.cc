@@ -120,6 +120,11 @@ net::Task<content::SourcePtr> Blobs::fetch(std::string ns, Digest digest, Durati
   co_return stream_of(std::move(ns), digest, *std::move(source));
 }
 
+net::Task<void> Blobs::fetch_ahead(std::string ns, Digest digest) {
+  KR_CO_CHECK(co_await fetch(std::move(ns), digest));
+  co_return Result<>{};
+}
+
 net::Task<void> Blobs::cache(content::Checked blob) {
   const Digest& digest = blob.digest;
   KR_CO_CHECK(co_await fetch(blob.permit.name(), digest));
@@ -162,7 +167,9 @@ net::Task<content::SourcePtr> Blobs::open(content::Checked checked, content::Rea
     pulls_.record_failure(digest, start, blob.error());
     co_return std::unexpected(std::move(blob).error());
   }
-  co_return pulls_.track(digest, start, is_cached, images_.observe(permit.name(), digest, stream_of(permit.name(), digest, *std::move(blob))));
+  auto source = stream_of(permit.name(), digest, *std::move(blob));
+  source = images_.observe(permit.name(), digest, std::move(source), std::bind_front(&Blobs::fetch_ahead, this, permit.name()));
+  co_return pulls_.track(digest, start, is_cached, std::move(source));
 }
 
 net::Task<std::string> Blobs::read(content::Checked blob, std::uint64_t bytes_max) { return read_named(blob.permit.name(), blob.digest, bytes_max); }

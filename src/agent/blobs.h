@@ -51,6 +51,7 @@ class Blobs final : public content::Blobs, public content::Manifests, public reg
   net::Task<std::string> read_named(std::string ns, Digest digest, std::uint64_t bytes_max);
   /// Waits until all of it is here, unless the disk has no room for it; a blob that came out wrong is fetched once more.
   net::Task<content::SourcePtr> fetch(std::string ns, Digest digest, Duration patience = std::chrono::hours(24));
+  net::Task<void> fetch_ahead(std::string ns, Digest digest);
   /// Whether small blobs come straight from nodes.
   bool goes_direct() const { return direct_max_ > 0 && cluster_.knows_origins(); }
   net::Task<registry::ManifestContent> find_manifest(content::Permit permit, registry::Reference reference);

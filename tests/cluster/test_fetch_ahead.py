@@ -1,4 +1,4 @@
-"""Nodes fetch a cold image's later layers once a client reads one whole, in the production profile."""
+"""A cold image's later layers are fetched once a client reads one whole, in the production profile."""
 
 import json
 

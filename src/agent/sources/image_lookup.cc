@@ -3,14 +3,13 @@
 #include <algorithm>
 
 #include "src/base/log.h"
-#include "src/net/parallel.h"
 
 namespace kraken::agent {
 namespace {
 
 constexpr std::size_t kImagesMax = 32;
 constexpr Duration kLookupValid = std::chrono::minutes(1);
-constexpr std::size_t kFetchesAtOnce = 16;  // being started; the nodes limit how many run
+constexpr std::size_t kFetchesAtOnce = 16;  // of an image; the nodes limit how many reach the upstream
 
 /// Reports once whether its client reads the whole blob.
 class Observed final : public content::Wrapper {
@@ -85,27 +84,41 @@ std::optional<p2p::LayerPlace> ImageLookup::place_of(const std::string& ns, cons
   return std::nullopt;
 }
 
-content::SourcePtr ImageLookup::observe(const std::string& ns, const Digest& digest, content::SourcePtr source) {
+content::SourcePtr ImageLookup::observe(const std::string& ns, const Digest& digest, content::SourcePtr source,
+                                        Fetch fetch) {
   const BatchPtr batch = batch_with(ns, digest);
   if (!batch || !std::ranges::count(batch->unpacked, digest)) return source;
-  return std::make_unique<Observed>(std::move(source), std::bind_front(&ImageLookup::fetch_ahead, this, batch, digest));
+  return std::make_unique<Observed>(std::move(source),
+                                    std::bind_front(&ImageLookup::note_read, this, batch, digest, std::move(fetch)));
 }
 
 /// A runtime that skips the layers before `read` has them already.
-void ImageLookup::fetch_ahead(const BatchPtr& batch, const Digest& read, bool is_whole) {
-  std::vector<Digest> later;
+void ImageLookup::note_read(const BatchPtr& batch, const Digest& read, const Fetch& fetch, bool is_whole) {
   const std::scoped_lock lock(mutex_);
   if (!is_whole) batch->cold.clear();
   for (auto layer = std::ranges::find(batch->unpacked, read); layer != batch->unpacked.end(); ++layer)
-    if (batch->cold.erase(*layer) > 0 && *layer != read) later.push_back(*layer);
-  if (!later.empty()) scope_.spawn("agent.fetch_ahead", start_fetches(batch->ns, std::move(later)));
+    if (batch->cold.erase(*layer) > 0 && *layer != read) batch->ahead.push_back(*layer);
+  for (; batch->fetching < std::min(batch->ahead.size(), kFetchesAtOnce); ++batch->fetching)
+    scope_.spawn("agent.fetch_ahead", fetch_ahead(batch, fetch));
 }
 
-/// Asking for a blob's size starts its fetch. A failure shows when the client gets to that layer.
-net::Task<void> ImageLookup::start_fetches(std::string ns, std::vector<Digest> digests) {
-  std::vector<net::Task<TorrentInfo>> requests;
-  for (const Digest& digest : digests) requests.push_back(cluster_.describe(ns, digest, {.known = HashQuery::kNone}));
-  std::ignore = co_await net::parallel(std::move(requests), kFetchesAtOnce);
+/// The host downloads them too. Else its link would idle while they take the upstream's from the client's layers.
+net::Task<void> ImageLookup::fetch_ahead(BatchPtr batch, Fetch fetch) {
+  const auto next = [&]() -> std::optional<Digest> {
+    const std::scoped_lock lock(mutex_);
+    if (batch->ahead.empty()) {
+      --batch->fetching;
+      return std::nullopt;
+    }
+    const Digest first = batch->ahead.front();
+    batch->ahead.pop_front();
+    return first;
+  };
+  while (const auto digest = next()) {
+    // A failure shows when the client gets to that layer.
+    const auto fetched = co_await fetch(*digest);
+    if (!fetched && fetched.error().code == Code::kCancelled) co_return fetched;
+  }
   co_return Result<>{};
 }
 

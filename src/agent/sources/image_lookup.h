@@ -1,7 +1,8 @@
 #pragma once
 // ImageLookup: when a client gets a new manifest, one request fetches the metainfo of the image's missing blobs and
 // the content of the tiniest. No other layer is downloaded before the client asks: its runtime may have it already.
-// But once a client reads a whole layer, the nodes begin to fetch the later ones that they lack from their backend.
+// But once a client reads a whole layer, the later ones that the nodes lack are started, to hide the upstream's
+// latency.
 //
 // A manifest with more blobs, such as a directory's, is divided into batches. Each is requested when a client first
 // needs one of its blobs, and a batch of small blobs brings their content. Threads: any loop.
@@ -36,8 +37,10 @@ class ImageLookup {
   net::Task<std::optional<TorrentInfo>> take(std::string ns, Digest digest);
   /// In a recently requested image. The files of a model or directory have no order.
   std::optional<p2p::LayerPlace> place_of(const std::string& ns, const Digest& digest);
+  /// Brings a layer into the cache.
+  using Fetch = std::function<net::Task<void>(Digest)>;
   /// Returns the source of a client's blob, which tells how that client reads the image.
-  content::SourcePtr observe(const std::string& ns, const Digest& digest, content::SourcePtr source);
+  content::SourcePtr observe(const std::string& ns, const Digest& digest, content::SourcePtr source, Fetch fetch);
 
  private:
   struct Batch {
@@ -53,7 +56,9 @@ class ImageLookup {
     // Guarded by mutex_.
     std::optional<MonotonicTime> started = {};
     std::map<Digest, TorrentInfo> found = {};
-    std::set<Digest> cold = {};  // the nodes lack them, and have not been asked to fetch them
+    std::set<Digest> cold = {};     // the nodes lack them, and no client has begun them
+    std::deque<Digest> ahead = {};  // to be fetched
+    std::size_t fetching = 0;
   };
   using BatchPtr = std::shared_ptr<Batch>;
   using Image = std::map<Digest, BatchPtr>;
@@ -62,8 +67,8 @@ class ImageLookup {
   void start(const BatchPtr& batch);
   net::Task<void> look_up(BatchPtr batch);
   net::Task<void> fetch_content(BatchPtr batch);
-  void fetch_ahead(const BatchPtr& batch, const Digest& read, bool is_whole);
-  net::Task<void> start_fetches(std::string ns, std::vector<Digest> digests);
+  void note_read(const BatchPtr& batch, const Digest& read, const Fetch& fetch, bool is_whole);
+  net::Task<void> fetch_ahead(BatchPtr batch, Fetch fetch);
   BatchPtr batch_with(const std::string& ns, const Digest& digest);
 
   Storage& storage_;

@@ -13,7 +13,7 @@ TEST(SchedulerConfig, StocksKeysAreReadWithoutRegardToCaseAndWhatIsMissingHasIts
   ASSERT_TRUE(config) << config.error().to_string();
   EXPECT_EQ(config->seeder_tti, 1s);
   EXPECT_EQ(config->leecher_tti, config::Scheduler{}.leecher_tti);
-  const auto options = scheduler_options(*config);
+  const auto options = scheduler_tuning(*config);
   EXPECT_EQ(options.swarm.connections_max, 10U);
   EXPECT_EQ(options.swarm.dial_until, 5U);
   EXPECT_FALSE(options.swarm.pauses);
@@ -24,8 +24,8 @@ TEST(SchedulerConfig, StocksKeysAreReadWithoutRegardToCaseAndWhatIsMissingHasIts
 TEST(SchedulerConfig, AnEmptyObjectIsAllDefaults) {
   const auto config = parse_scheduler_config("{}");
   ASSERT_TRUE(config);
-  EXPECT_EQ(scheduler_options(*config).swarm.connections_max, 24U);
-  EXPECT_EQ(scheduler_options(*config).swarm.dial_until, 8U);
+  EXPECT_EQ(scheduler_tuning(*config).swarm.connections_max, 24U);
+  EXPECT_EQ(scheduler_tuning(*config).swarm.dial_until, 8U);
 }
 
 TEST(SchedulerConfig, WrongTypesAreNamed) {

@@ -37,7 +37,7 @@ class StorageTest : public ::testing::Test {
   void write_piece(p2p::Torrent& torrent, std::uint32_t piece) {
     const std::string_view bytes = std::string_view(blob).substr(metainfo.piece_offset(piece), metainfo.piece_bytes(piece));
     ASSERT_TRUE(file::write_at(torrent.fd(), bytes, metainfo.piece_offset(piece)));
-    ASSERT_TRUE(torrent.mark(piece));
+    ASSERT_TRUE(torrent.mark(piece, 1));
     const std::uint32_t sum = crc32(bytes);
     torrent.checks()->arrived(piece, std::span(&sum, 1));
   }
