@@ -22,7 +22,7 @@ from tests.harness import Cluster, digest_of, random_bytes, wait_for
 from tests.harness.upstream import certificate
 
 HOSTS = 4
-LAYER_BYTES = 256 << 20
+LAYER_BYTES = 240 << 20
 LARGEST_PIECE = 32 << 20
 # The receiver's work, and whether the sender's counts too.
 HOPS = {"pull": (["--serve"], True), "source": (["--first", "--sync"], False), "copy": (["--sync"], True)}
