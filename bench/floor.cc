@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
+#include <array>
 #include <cstdio>
 #include <ctime>
 #include <thread>
@@ -20,6 +21,9 @@ using namespace kraken;
 
 constexpr std::size_t kSpan = Midstates::kSpanBytes;
 constexpr int kTlsBytesPerCall = 256 << 10;
+
+alignas(4096) std::array<char, kSpan> buffer;  // some processors copy misaligned pages much more slowly
+const std::string_view span(buffer.data(), buffer.size());
 
 struct Arguments {
   std::string file;
@@ -83,10 +87,10 @@ class Connection {
     require((ssl_ != nullptr ? SSL_write(ssl_, bytes.data(), size) : ::write(fd_, bytes.data(), bytes.size())) == size,
             "write");
   }
-  void write_span(int file, std::uint64_t at, std::string& buffer) {
+  void write_span(int file, std::uint64_t at) {
     if (ssl_ == nullptr) return send_file(fd_, file, static_cast<off_t>(at));
     require(file::read_at(file, buffer, at) == kSpan, "read");
-    write(buffer);
+    write(span);
     BIO_flush(SSL_get_wbio(ssl_));
   }
   /// False at the end.
@@ -120,15 +124,14 @@ void send(const Arguments& arguments) {
   const UniqueFd file = file::open(arguments.file, O_RDONLY).value();
   const auto midstates = std::make_shared<Midstates>();
   BlobHasher hasher(midstates);
-  std::string span(kSpan, '\0');
-  while (file::read_at(file.get(), span, hasher.bytes()) == kSpan) hasher.update(span);
+  while (file::read_at(file.get(), buffer, hasher.bytes()) == kSpan) hasher.update(span);
   const int listener = tcp_socket(arguments.address, 17000, true);
   require(::write(STDOUT_FILENO, "\n", 1) == 1, "ready");
   Connection peer(::accept(listener, nullptr, nullptr), arguments);
   const double began = cpu_seconds();
   for (std::uint64_t at = 0; at < hasher.bytes(); at += kSpan) {
     peer.write(midstates->encode(at, kSpan));
-    peer.write_span(file.get(), at, span);
+    peer.write_span(file.get(), at);
   }
   report(cpu_seconds() - began, hasher);
   peer.end();
@@ -148,9 +151,8 @@ void receive(const Arguments& arguments) {
   const auto midstates = std::make_shared<Midstates>();
   BlobHasher hasher(midstates);
   std::string encoded(Midstates::kBytes, '\0');
-  std::string span(kSpan, '\0');
   const double began = cpu_seconds();
-  for (std::uint64_t at = 0; peer.read(encoded) && peer.read(span); at += kSpan) {
+  for (std::uint64_t at = 0; peer.read(encoded) && peer.read(buffer); at += kSpan) {
     constexpr off_t kAllocatedBytes = 32 << 20;
     if (at % kAllocatedBytes == 0) std::ignore = ::fallocate(file.get(), 0, static_cast<off_t>(at), kAllocatedBytes);
     if (!arguments.is_first) midstates->decode(at, kSpan, encoded);
