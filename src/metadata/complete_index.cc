@@ -70,6 +70,9 @@ net::Task<std::vector<Digest>> bring_all(Client& client, ManifestReader read, Re
 }  // namespace
 
 net::Task<std::vector<Digest>> complete_index(Client& client, ManifestReader read, state::NamedManifest index) {
+  // A backend's index needs only the platforms that are pulled. Completing it would fetch all of them.
+  KR_CO_TRY(const auto found, co_await client.get_manifest(index.repository, index.manifest));
+  if (found.row && found.row->push.is_import()) co_return std::vector<Digest>{};
   KR_CO_TRY(const auto body, co_await text_of(client, read, index.repository, index.manifest));
   if (!body) co_return std::vector{index.manifest};
   auto manifest = Manifest::parse(*body, "");
