@@ -121,7 +121,7 @@ net::Task<content::SourcePtr> Blobs::fetch(std::string ns, Digest digest, Durati
 }
 
 net::Task<void> Blobs::fetch_ahead(std::string ns, Digest digest) {
-  KR_CO_CHECK(co_await fetch(std::move(ns), digest));
+  std::ignore = co_await fetch(std::move(ns), digest);  // a failure shows when the client gets to this layer
   co_return Result<>{};
 }
 

@@ -40,3 +40,15 @@ def test_only_layers_that_the_client_will_read_are_fetched_ahead(kraken):
         reads = upstream.blob_reads
         assert [get(f"blobs/{digest}") for digest in ahead] == images["amd64"][2:]
         assert upstream.blob_reads == reads
+
+
+def test_a_tenth_of_the_cache_is_fetched_ahead_of_the_client(kraken):
+    with Production(kraken, agents=1, agent_yaml="  size: 10000000\n") as site:
+        upstream, (agent,) = site.start().upstream, site.agents
+        layers = [random_bytes(size, at) for at, size in enumerate((400_000, 400_000, 2_000_000, 400_000, 400_000, 400_000))]
+        upstream.image("v1", layers)
+        agent.pull_manifest("upstream/app", "v1")
+        for read, expected in ((0, [0, 1, 3]), (1, [0, 1, 3, 4])):
+            assert agent.pull_blob("upstream/app", digest_of(layers[read])) == layers[read]
+            wait_for(lambda last=layers[expected[-1]]: any(node.has_file(digest_of(last)) for node in site.nodes), 60, "the nodes have the next layers")
+            assert {at for at, layer in enumerate(layers) if any(digest_of(layer) in path for path in upstream.requests)} == set(expected)

@@ -600,6 +600,10 @@ net::Task<InfoHash> Storage::infohash(Digest digest) {
   co_return co_await impl->pool.run(job);
 }
 
+std::optional<std::uint64_t> Storage::size_max() const {
+  return impl_->options.size_max == 0 ? std::nullopt : std::optional(impl_->options.size_max);
+}
+
 std::uint64_t Storage::cached_total() const { return impl_->cached_total(); }
 
 std::uint64_t Storage::Impl::cached_total() {

@@ -90,6 +90,7 @@ class Storage final : public p2p::PieceStore {
   /// Whole blobs that peers can have; for announcing.
   std::vector<Digest> complete() const;
   net::Task<InfoHash> infohash(Digest digest);
+  std::optional<std::uint64_t> size_max() const;
   std::uint64_t cached_total() const;
 
   /// Leaves the mark of a clean stop. Nothing may be called afterwards. May block.

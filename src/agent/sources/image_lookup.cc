@@ -9,7 +9,10 @@ namespace {
 
 constexpr std::size_t kImagesMax = 32;
 constexpr Duration kLookupValid = std::chrono::minutes(1);
-constexpr std::size_t kFetchesAtOnce = 16;  // of an image; the nodes limit how many reach the upstream
+// Of an image. What is fetched ahead slows the layers that are needed first, and is wasted if the client leaves.
+constexpr std::size_t kAheadLayersMax = 16;
+constexpr std::uint64_t kAheadBytesMax = 32 << 20;
+constexpr std::uint64_t kAheadPartsOfCache = 10;
 
 /// Reports once whether its client reads the whole blob.
 class Observed final : public content::Wrapper {
@@ -61,7 +64,10 @@ void ImageLookup::begin(std::string ns, const Digest& digest, const Manifest& ma
       batch = std::make_shared<Batch>(ns, digest, content_max, is_content);
     batch->digests.push_back(blob.digest);
     batch->bytes += blob.size;
-    if (!is_divided && blob.media_type.contains("tar")) batch->unpacked.push_back(blob.digest);
+    if (!is_divided && blob.media_type.contains("tar")) {
+      batch->unpacked.push_back(blob.digest);
+      batch->cold.emplace(blob.digest, blob.size);  // until the lookup finds it
+    }
     if (blob.size > content_max) batch->layers.push_back(blob.digest);
     image.emplace(blob.digest, batch);
   }
@@ -72,54 +78,46 @@ void ImageLookup::begin(std::string ns, const Digest& digest, const Manifest& ma
   images_.push_front(std::move(image));
 }
 
-std::optional<p2p::LayerPlace> ImageLookup::place_of(const std::string& ns, const Digest& digest) {
+ImageLookup::BatchPtr ImageLookup::image_with(const std::string& ns, const Digest& digest) {
   const std::scoped_lock lock(mutex_);
   for (const Image& image : images_) {
     const auto found = image.find(digest);
-    if (found == image.end() || found->second->ns != ns || found->second->unpacked.empty()) continue;
-    const Batch& batch = *found->second;
-    return p2p::LayerPlace{batch.manifest,
-                           static_cast<std::size_t>(std::ranges::find(batch.digests, digest) - batch.digests.begin())};
+    if (found != image.end() && found->second->ns == ns && !found->second->unpacked.empty()) return found->second;
   }
-  return std::nullopt;
+  return nullptr;
+}
+
+std::optional<p2p::LayerPlace> ImageLookup::place_of(const std::string& ns, const Digest& digest) {
+  const BatchPtr batch = image_with(ns, digest);
+  if (!batch) return std::nullopt;
+  const auto index = std::ranges::find(batch->digests, digest) - batch->digests.begin();
+  return p2p::LayerPlace{batch->manifest, static_cast<std::size_t>(index)};
 }
 
 content::SourcePtr ImageLookup::observe(const std::string& ns, const Digest& digest, content::SourcePtr source,
                                         Fetch fetch) {
-  const BatchPtr batch = batch_with(ns, digest);
+  const BatchPtr batch = image_with(ns, digest);
   if (!batch || !std::ranges::count(batch->unpacked, digest)) return source;
   return std::make_unique<Observed>(std::move(source),
                                     std::bind_front(&ImageLookup::note_read, this, batch, digest, std::move(fetch)));
 }
 
-/// A runtime that skips the layers before `read` has them already.
+/// A runtime that skips the layers before `read` has them already. The host downloads the later ones too, or its link
+/// would idle while they take the upstream's.
 void ImageLookup::note_read(const BatchPtr& batch, const Digest& read, const Fetch& fetch, bool is_whole) {
   const std::scoped_lock lock(mutex_);
   if (!is_whole) batch->cold.clear();
-  for (auto layer = std::ranges::find(batch->unpacked, read); layer != batch->unpacked.end(); ++layer)
-    if (batch->cold.erase(*layer) > 0 && *layer != read) batch->ahead.push_back(*layer);
-  for (; batch->fetching < std::min(batch->ahead.size(), kFetchesAtOnce); ++batch->fetching)
-    scope_.spawn("agent.fetch_ahead", fetch_ahead(batch, fetch));
-}
-
-/// The host downloads them too. Else its link would idle while they take the upstream's from the client's layers.
-net::Task<void> ImageLookup::fetch_ahead(BatchPtr batch, Fetch fetch) {
-  const auto next = [&]() -> std::optional<Digest> {
-    const std::scoped_lock lock(mutex_);
-    if (batch->ahead.empty()) {
-      --batch->fetching;
-      return std::nullopt;
-    }
-    const Digest first = batch->ahead.front();
-    batch->ahead.pop_front();
-    return first;
-  };
-  while (const auto digest = next()) {
-    // A failure shows when the client gets to that layer.
-    const auto fetched = co_await fetch(*digest);
-    if (!fetched && fetched.error().code == Code::kCancelled) co_return fetched;
+  batch->cold.erase(read);
+  batch->ahead.erase(read);
+  std::uint64_t room = std::min(kAheadBytesMax, storage_.size_max().value_or(UINT64_MAX) / kAheadPartsOfCache);
+  for (const auto& [digest, bytes] : batch->ahead) room -= bytes;
+  for (auto layer = std::ranges::find(batch->unpacked, read); layer != batch->unpacked.end(); ++layer) {
+    const auto cold = batch->cold.find(*layer);
+    if (cold == batch->cold.end() || cold->second > room || batch->ahead.size() == kAheadLayersMax) continue;
+    room -= cold->second;
+    batch->ahead.insert(batch->cold.extract(cold));
+    scope_.spawn("agent.fetch_ahead", fetch(*layer));
   }
-  co_return Result<>{};
 }
 
 void ImageLookup::start(const BatchPtr& batch) {
@@ -135,10 +133,10 @@ void ImageLookup::start(const BatchPtr& batch) {
 net::Task<void> ImageLookup::look_up(BatchPtr batch) {
   auto blobs = co_await cluster_.look_up(batch->ns, batch->digests, batch->content_max);
   if (!blobs) log::debug("agent.lookup_failed", "error={}", blobs.error().to_string());
-  if (blobs) {
+  {
     const std::scoped_lock lock(mutex_);
-    batch->cold.insert(batch->unpacked.begin(), batch->unpacked.end());
-    for (const Cluster::LookedUp& blob : *blobs) batch->cold.erase(blob.info.metainfo.digest);
+    if (!blobs) batch->cold.clear();
+    for (std::size_t i = 0; blobs && i < blobs->size(); ++i) batch->cold.erase((*blobs)[i].info.metainfo.digest);
   }
   for (auto& [info, content] : std::move(blobs).value_or(std::vector<Cluster::LookedUp>())) {
     const MetaInfo& metainfo = info.metainfo;

@@ -1,7 +1,7 @@
 #pragma once
 // ImageLookup: when a client gets a new manifest, one request fetches the metainfo of the image's missing blobs and
 // the content of the tiniest. No other layer is downloaded before the client asks: its runtime may have it already.
-// But once a client reads a whole layer, the later ones that the nodes lack are started, to hide the upstream's
+// But once a client requests a whole layer, some later ones that the nodes lack are started, to hide the upstream's
 // latency.
 //
 // A manifest with more blobs, such as a directory's, is divided into batches. Each is requested when a client first
@@ -11,7 +11,6 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <set>
 
 #include "src/agent/cluster/neighbours.h"
 #include "src/agent/names/named_blobs.h"
@@ -56,9 +55,8 @@ class ImageLookup {
     // Guarded by mutex_.
     std::optional<MonotonicTime> started = {};
     std::map<Digest, TorrentInfo> found = {};
-    std::set<Digest> cold = {};     // the nodes lack them, and no client has begun them
-    std::deque<Digest> ahead = {};  // to be fetched
-    std::size_t fetching = 0;
+    std::map<Digest, std::uint64_t> cold = {};   // sizes of the layers that the nodes lack and nobody has begun
+    std::map<Digest, std::uint64_t> ahead = {};  // the same of those that were begun before a client asked
   };
   using BatchPtr = std::shared_ptr<Batch>;
   using Image = std::map<Digest, BatchPtr>;
@@ -68,7 +66,8 @@ class ImageLookup {
   net::Task<void> look_up(BatchPtr batch);
   net::Task<void> fetch_content(BatchPtr batch);
   void note_read(const BatchPtr& batch, const Digest& read, const Fetch& fetch, bool is_whole);
-  net::Task<void> fetch_ahead(BatchPtr batch, Fetch fetch);
+  /// However long ago its manifest was requested. Null unless it has layers to unpack.
+  BatchPtr image_with(const std::string& ns, const Digest& digest);
   BatchPtr batch_with(const std::string& ns, const Digest& digest);
 
   Storage& storage_;
