@@ -100,3 +100,11 @@ def costs(is_secure: bool, context: Context) -> Iterator[Figure]:
     yield Figure("floor/six_pushes_busiest_thread", "s/GB", busiest, [hops["source"]], peer="a minimal program", target=0.3, at_most=True)
     long_pieces = [run["all_cpu"] for run in measure(context, replace(layer, piece_length=LARGEST_PIECE), context.kraken, context.runs)]
     yield Figure("floor/long_pieces", "s/GB", long_pieces, totals["layer"], peer="the usual pieces", target=1.1, at_most=True)
+
+
+def plain(context: Context) -> Iterator[Figure]:
+    yield from costs(False, context)
+
+
+def tls(context: Context) -> Iterator[Figure]:
+    yield from costs(True, context)

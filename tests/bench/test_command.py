@@ -84,6 +84,7 @@ def test_json_keeps_its_fields_and_continues_after_a_failure(tmp_path: Path) -> 
         "ratio": 2,
         "bar": 0.9,
         "met": True,
+        "within_spread": False,
         "values": [30, 10, 20],
         "peer_values": [10],
         "note": "",
