@@ -344,7 +344,7 @@ void add_process(Table<C>& table) {
   KR_OPTION(log.format, reloads(choice({"console", "json"}, "Log line format.")));
   KR_OPTION(log.file, path("File that receives a copy of the log. At 16 MB it is renamed to `FILE.1`. The systemd services default to `node.log` and `agent.log` in `/var/log/kraken`; `/dev/null` disables that."));
   KR_OPTION(threads.loops, number(0, 256, "Number of event loop threads; 0 starts one per core that the affinity mask and the cgroup allow.", "the host is shared"));
-  KR_OPTION(threads.files, number(0, 64, "Threads for file reads, writes and hashing; 0 starts one per allowed core, from 4 to 32.", "the host has many disks, or disks with deep queues"));
+  KR_OPTION(threads.files, number(0, 64, "Threads for file reads, writes and hashing; a node has as many again for incoming blobs. 0 starts one per allowed core, from 4 to 32.", "the host has many disks, disks with deep queues, or more than 32 cores"));
   KR_OPTION(threads.files_queue, number(1, 1'000'000, "Maximum queued file operations. Further requests get 503."));
   KR_OPTION(http.connections_max, number(1, 1'000'000, "Maximum connections per port. A further connection replaces an idle one, or gets 503 if all are in use. All ports together use at most half of the open files limit."));
   KR_OPTION(http.header_bytes, bytes(1 * kKiB, 1 * kMiB, "Maximum size of the request line and headers. Larger requests get 431."));
