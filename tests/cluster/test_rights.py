@@ -29,7 +29,8 @@ def typist_on(cluster: Cluster, node: int = 0) -> Typist:
 
 def test_the_page_as_it_is_typed(kraken: str) -> None:
     blocks = code_blocks("guides/authorization.md", "Manage users and permissions with the CLI")
-    add, enter, grant, listing, revoke_defaults, explain, revoke, remove = "".join(blocks).splitlines()
+    add, enter, grant, listing, explain, revoke, remove = "".join(blocks).splitlines()
+    _, revoke_defaults = "".join(code_blocks("guides/authorization.md", "Close an open cluster")).splitlines()
     with guarded(kraken, nodes=3) as cluster:
         cluster.start()
         typist = typist_on(cluster)
