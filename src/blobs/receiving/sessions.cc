@@ -229,17 +229,14 @@ net::Task<void> Uploads::open_file(std::shared_ptr<Session> session) {
               session->id.str());
     forget(idle);
   }
-  const std::uint64_t bytes = session->hints.bytes.value_or(0);
-  auto made = co_await file_pool_.run(
-      [this, session, bytes] { return store_.create_upload(session->id.str(), bytes, session->hints.reserve); });
+  auto made = co_await disk_.create_upload(session->id.str(), session->hints.bytes.value_or(0), session->hints.reserve);
   if (!made) {
-    if (const auto probed = co_await disk_.probe(); !probed) made = std::unexpected(probed.error());
     const std::scoped_lock lock(mutex_);
     free_slot(session);
     co_return std::unexpected(std::move(made).error());
   }
   if (session->hints.sha512) (*made)->expect_sha512();
-  session->upload = shared(*std::move(made));
+  session->upload = *std::move(made);
   co_return Result<>();
 }
 

@@ -11,7 +11,10 @@ constexpr Duration kAsk = std::chrono::seconds(1);
 constexpr Duration kLook = std::chrono::seconds(2);
 constexpr Duration kBorrowFor = std::chrono::minutes(5);
 constexpr std::uint64_t kBodyStepBytes = 8 << 20;  // read between two checks of the free space
-constexpr int kReclaimsMax = 3;                    // the one that a caller joins may be for fewer bytes
+// The reclaim that a caller joins may be for other bytes, so one that evicts nothing does not prove a full disk.
+constexpr int kFutileReclaimsMax = 3;
+// How often other uploads may take the space that was freed for one.
+constexpr int kLostRacesMax = 64;
 
 }  // namespace
 
@@ -52,14 +55,34 @@ net::Task<void> Disk::make_room(std::uint64_t bytes, blob::Reserve reserve) {
 net::Task<void> Disk::evict_for(std::uint64_t bytes, blob::Reserve reserve) {
   // Otherwise a blob in the reserve would go while hosts pull it, and gain pushes nothing.
   const bool evicts_cached = reserve == blob::Reserve::kHalf || system_clock().monotonic() >= borrowed_until_.load();
-  for (int reclaims = 0;; ++reclaims) {
+  for (int futile = 0, lost = 0;;) {
+    const std::uint64_t seen = evictions_;
     auto room = co_await file_pool_.run([=, this] { return store_.check_space(bytes, reserve); });
-    if (room || room.error().code != Code::kDiskFull || !can_reclaim_ || reclaims == kReclaimsMax) co_return room;
-    Runs::Work reclaim = [=, this](const std::shared_ptr<Run>&) {
-      return reclaimer_(bytes, reserve, {.cached = evicts_cached, .small = true});
+    if (room || room.error().code != Code::kDiskFull || !can_reclaim_) co_return room;
+    if (futile == kFutileReclaimsMax || lost == kLostRacesMax) co_return room;
+    Runs::Work work = [=, this](const std::shared_ptr<Run>&) {
+      return reclaim(bytes, reserve, {.cached = evicts_cached, .small = true});
     };
-    const auto reclaimed = co_await runs_.join(scope(), "eviction", std::move(reclaim), options_.fetch_wait);
+    const auto reclaimed = co_await runs_.join(scope(), "eviction", std::move(work), options_.fetch_wait);
     if (!reclaimed && reclaimed.error().code == Code::kCancelled) co_return reclaimed;
+    ++(evictions_ == seen ? futile : lost);
+  }
+}
+
+net::Task<void> Disk::reclaim(std::uint64_t bytes, blob::Reserve reserve, Evictable what) {
+  KR_CO_TRY(const bool has_evicted, co_await reclaimer_(bytes, reserve, what));
+  if (has_evicted) ++evictions_;
+  co_return Result<>();
+}
+
+net::Task<std::shared_ptr<blob::Upload>> Disk::create_upload(std::string name, std::uint64_t bytes,
+                                                             blob::Reserve reserve) {
+  for (int lost = 0;; ++lost) {
+    auto made = co_await file_pool_.run([=, this] { return store_.create_upload(name, bytes, reserve); });
+    if (made) co_return shared(*std::move(made));
+    KR_CO_CHECK(co_await probe());
+    if (made.error().code != Code::kDiskFull || lost == kLostRacesMax) co_return std::unexpected(made.error());
+    KR_CO_CHECK(co_await make_room(bytes, reserve));
   }
 }
 

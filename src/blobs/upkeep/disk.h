@@ -10,12 +10,15 @@ class Disk : public Component {
  public:
   using Component::Component;
 
-  /// Evicts blobs until an upload of so many bytes fits. Called before an upload is refused.
-  using Reclaimer = std::function<net::Task<void>(std::uint64_t bytes, blob::Reserve reserve, Evictable what)>;
+  /// Evicts blobs until an upload of so many bytes fits, and returns whether it evicted any. Called before an upload is
+  /// refused.
+  using Reclaimer = std::function<net::Task<bool>(std::uint64_t bytes, blob::Reserve reserve, Evictable what)>;
   /// REQUIRES: before the first upload.
   void set_reclaimer(Reclaimer reclaimer);
   /// Evicts blobs if `bytes` do not fit. kDiskFull: they still do not, or the disk has failed.
   net::Task<void> make_room(std::uint64_t bytes, blob::Reserve reserve = blob::Reserve::kKept);
+  /// A file with `bytes` allocated to it. Evicts again if other uploads took the space that `make_room` had freed.
+  net::Task<std::shared_ptr<blob::Upload>> create_upload(std::string name, std::uint64_t bytes, blob::Reserve reserve);
   /// A body that makes room for itself as it is read.
   BodyReader making_room(BodyReader body, blob::Reserve reserve);
   net::Task<bool> has_room_here();
@@ -46,11 +49,13 @@ class Disk : public Component {
   };
 
   net::Task<void> evict_for(std::uint64_t bytes, blob::Reserve reserve);
+  net::Task<void> reclaim(std::uint64_t bytes, blob::Reserve reserve, Evictable what);
   net::Task<std::size_t> read_with_room(BodyReader body, blob::Reserve reserve, std::shared_ptr<BodyProgress> progress,
                                         std::span<char> into);
 
   Reclaimer reclaimer_;  // read once can_reclaim_ is set
   std::atomic<bool> can_reclaim_{false};
+  std::atomic<std::uint64_t> evictions_{0};  // reclaims that evicted something
   std::atomic<Room> room_{Room::kHere};
   std::atomic<bool> evicts_{false};
   std::atomic<bool> is_short_{false};  // of space

@@ -30,7 +30,7 @@ struct Evictor::Impl : std::enable_shared_from_this<Impl> {
 
   net::Task<void> run();
   net::Task<void> round();
-  net::Task<void> reclaim(std::uint64_t bytes, blob::Reserve reserve, Evictable what);
+  net::Task<bool> reclaim(std::uint64_t bytes, blob::Reserve reserve, Evictable what);
   struct Goal {
     Evictable what;
     WallTime read_before;
@@ -163,11 +163,11 @@ net::Task<void> Evictor::Impl::evict(Goal& goal, bool may_scan) {
   co_return Result<>();
 }
 
-net::Task<void> Evictor::Impl::reclaim(std::uint64_t bytes, blob::Reserve reserve, Evictable what) {
+net::Task<bool> Evictor::Impl::reclaim(std::uint64_t bytes, blob::Reserve reserve, Evictable what) {
   const MonotonicTime started = system_clock().monotonic();
-  if (started < reclaim_after.at(what.cached)) co_return Result<>();
+  if (started < reclaim_after.at(what.cached)) co_return false;
   KR_CO_TRY(const file::DiskSpace space, co_await pool.run([this] { return options.space(); }));
-  if (bytes > space.total_bytes) co_return Result<>();
+  if (bytes > space.total_bytes) co_return false;
   blobs.disk.set_evicts(true);
   // A little more, so that the next upload does not wait as well.
   const auto fits = [this, reserve, wanted = bytes + share(space.total_bytes, 1)](std::uint64_t) {
@@ -177,7 +177,7 @@ net::Task<void> Evictor::Impl::reclaim(std::uint64_t bytes, blob::Reserve reserv
   KR_CO_CHECK(co_await evict(goal, true));
   // Scans that free nothing take at most a tenth of the time.
   if (goal.freed == 0) reclaim_after.at(what.cached) = started + 10 * (system_clock().monotonic() - started);
-  co_return Result<>();
+  co_return goal.freed > 0;
 }
 
 net::Task<void> Evictor::Impl::round() {

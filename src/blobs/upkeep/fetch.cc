@@ -155,10 +155,9 @@ net::Task<void> Replicas::stage_here(std::string transfer, std::optional<Digest>
   const std::uint64_t expected = bytes.value_or(0);
   KR_CO_CHECK(co_await disk_.make_room(expected, reserve));
   if (!bytes) body = disk_.making_room(std::move(body), reserve);
-  KR_CO_TRY(auto made, co_await file_pool_.run([this, transfer, expected, reserve] { return store_.create_upload(transfer, expected, reserve); }));
   auto staged = std::make_shared<Staged>();
   staged->digest = digest;
-  staged->upload = shared(std::move(made));
+  KR_CO_TRY(staged->upload, co_await disk_.create_upload(transfer, expected, reserve));
   staged->upload->expect_no_sums();
   if (framing == Framing::kWithMidstates) body = without_midstates(std::move(body), staged->upload->midstates());
   KR_CO_CHECK(co_await ingest(ingest_into(staged->upload, nullptr), bytes, std::move(body)));
