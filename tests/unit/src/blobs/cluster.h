@@ -234,6 +234,11 @@ class Cluster {
   std::size_t leftovers(std::size_t index) const {
     return static_cast<std::size_t>(std::distance(std::filesystem::directory_iterator(nodes_[index]->folder / "uploads"), {}));
   }
+  /// Without the midstates that an upload gets after its first megabyte.
+  std::size_t uploads(std::size_t index) const {
+    const auto is_upload = [](const auto& file) { return file.path().extension() != blob::MidstateLog::kSuffix; };
+    return static_cast<std::size_t>(std::ranges::count_if(std::filesystem::directory_iterator(nodes_[index]->folder / "uploads"), is_upload));
+  }
   /// Until it holds; false after 20 s.
   static bool eventually(const std::function<bool()>& holds) {
     for (int i = 0; i < 4000; ++i) {

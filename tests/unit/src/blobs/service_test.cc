@@ -50,7 +50,7 @@ TEST(Push, BytesOfANamedBlobFlowToTheOwnersWhileTheyArrive) {
   const auto id = cluster.run(service.uploads.start_upload({.digest = digest, .bytes = content.size()}));
   ASSERT_TRUE(id);
   ASSERT_TRUE(cluster.run(service.uploads.append(*id, 0, kBig / 2, Cluster::body(content.substr(0, kBig / 2)))));
-  EXPECT_TRUE(Cluster::eventually([&] { return cluster.leftovers(1) == 1 && cluster.leftovers(2) == 1; }));
+  EXPECT_TRUE(Cluster::eventually([&] { return cluster.uploads(1) == 1 && cluster.uploads(2) == 1; }));
   ASSERT_TRUE(cluster.run(service.uploads.append(*id, kBig / 2, std::nullopt, Cluster::body(content.substr(kBig / 2)))));
   // Nothing may be there before Arrive.
   for (std::size_t i = 0; i < 3; ++i) EXPECT_FALSE(cluster.holds(i, digest));
@@ -67,7 +67,7 @@ TEST(Push, ACancelledUploadLeavesNothingOnAnyNode) {
   const auto id = cluster.run(service.uploads.start_upload({.digest = Digest::of(content), .bytes = content.size()}));
   ASSERT_TRUE(id);
   ASSERT_TRUE(cluster.run(service.uploads.append(*id, 0, kBig / 2, Cluster::body(content.substr(0, kBig / 2)))));
-  EXPECT_TRUE(Cluster::eventually([&] { return cluster.leftovers(1) == 1; }));
+  EXPECT_TRUE(Cluster::eventually([&] { return cluster.uploads(1) == 1; }));
   ASSERT_TRUE(cluster.run(service.uploads.cancel_upload(*id)));
   for (std::size_t i = 0; i < 3; ++i) EXPECT_TRUE(Cluster::eventually([&] { return cluster.leftovers(i) == 0; }));
   EXPECT_EQ(cluster.run(service.uploads.commit(*id, Digest::of(content))).error().code, Code::kNotFound);
@@ -558,7 +558,7 @@ TEST(Upload, ThatWasIdleForTheLongestGivesWay) {
   EXPECT_EQ(append(2).error().code, Code::kNotFound);
   EXPECT_EQ(service.uploads.upload_bytes(ids[0]).value(), 10U);
   EXPECT_EQ(service.uploads.active(), 3U);
-  EXPECT_TRUE(Cluster::eventually([&] { return cluster.leftovers(0) == 3; }));
+  EXPECT_TRUE(Cluster::eventually([&] { return cluster.uploads(0) == 3; }));
 }
 
 TEST(Transfer, ThatNobodyPlacedGivesWay) {
