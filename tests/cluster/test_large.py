@@ -37,15 +37,15 @@ def push_large(node, megabytes, seed):
 @pytest.mark.timeout(900)
 def test_a_blob_needs_no_more_memory_for_being_large(kraken):
     peaks = []
-    for megabytes in (20, 2000):
+    for megabytes in (64, 2000):  # the first already fills the 24 MiB of buffers that one upload may use
         with Cluster(kraken, nodes=3, max_replica=2) as cluster:
             cluster.start()
             push_large(cluster.nodes[0], megabytes, 1)
             first, *others = [node.resident_bytes(peak=True) / 1e6 for node in cluster.nodes]
             peaks.append([first, max(others)])  # the digest decides which of the others gets a copy
     differences = [large - small for small, large in zip(*peaks)]
-    print(f"  peak resident of the first node and of a copy's, MB: 20 MB {[f'{p:.0f}' for p in peaks[0]]}, 2 GB {[f'{p:.0f}' for p in peaks[1]]}", flush=True)
-    assert max(differences) < 10, differences
+    print(f"  peak resident of the first node and of a copy's, MB: 64 MB {[f'{p:.0f}' for p in peaks[0]]}, 2 GB {[f'{p:.0f}' for p in peaks[1]]}", flush=True)
+    assert max(differences) < 8, differences
 
 
 @pytest.mark.parametrize("megabytes", [pytest.param(200, marks=pytest.mark.full), pytest.param(2000, marks=pytest.mark.long)])
