@@ -1,5 +1,6 @@
 """Revocation, expiry and CA rotation, including open connections and cached tokens."""
 
+import contextlib
 import shutil
 import socket
 import ssl
@@ -24,7 +25,11 @@ def test_revoking_a_client_ends_its_connections_and_downloads(site: Site) -> Non
     assert response.status == 200
 
     site.must("cert", "revoke", "user:ci")
-    assert send(idle, "GET", "/v2/").status == send(at_agent, "GET", "/v2/", REMOTE).status == 401
+    assert send(idle, "GET", "/v2/").status == 401
+    # If the agent fetches the revocations in the middle of this request, it ends the connection instead.
+    with contextlib.suppress(ConnectionError, ssl.SSLEOFError):
+        assert send(at_agent, "GET", "/v2/", REMOTE).status == 401
+    assert site.agents[0].registry("GET", "/v2/", headers=REMOTE, tls=site.ci).status == 401
     with pytest.raises(UNREACHABLE):
         response.read()
     assert "client/ci" in site.must("cert", "revoke", "--list")
