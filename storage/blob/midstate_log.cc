@@ -66,11 +66,11 @@ void MidstateLog::keep_as(const std::filesystem::path& path) {
   if (::rename(temporary_.c_str(), path.c_str()) == 0) temporary_.clear();
 }
 
-std::string MidstateLog::read(std::uint64_t first_record, std::size_t count) const {
+Result<std::string> MidstateLog::read(std::uint64_t first_record, std::size_t count) const {
   std::string records(count * kRecordBytes, '\0');
   const std::uint64_t at = first_record * kRecordBytes;
   const std::scoped_lock lock(mutex_);
-  if (fd_) std::ignore = file::read_at(fd_.get(), records, at);
+  if (fd_) KR_CHECK(file::read_at(fd_.get(), records, at));
   const std::uint64_t from = std::max(at, written_);
   if (from < at + records.size() && from - written_ < buffer_.size())
     buffer_.copy(&records[from - at], at + records.size() - from, from - written_);
@@ -80,7 +80,8 @@ std::string MidstateLog::read(std::uint64_t first_record, std::size_t count) con
 Result<Sha256State> MidstateLog::state_at(std::uint64_t offset) const {
   if (offset == 0) return BlobHasher(nullptr).state();
   const std::uint64_t index = offset / Midstates::kLaneBytes - 1;
-  const auto state = state_in(index, read(index, 1));
+  KR_TRY(const std::string record, read(index, 1));
+  const auto state = state_in(index, record);
   if (offset % Midstates::kLaneBytes != 0 || !state)
     return fail(Code::kCorrupt, "no valid midstate for offset {}", offset);
   return *state;
@@ -101,10 +102,11 @@ void MidstateLog::load(Midstates& into, std::uint64_t offset, std::uint64_t leng
     Sha256Lanes lanes{BlobHasher(nullptr).state()};
     const std::size_t known = span == 0 ? 1 : 0;  // the initial state has no record
     const std::uint64_t first = span * lanes.size() + known - 1;
-    const std::string records = read(first, lanes.size() - known);
+    const auto records = read(first, lanes.size() - known);
+    if (!records) return;
     for (std::size_t lane = known; lane < lanes.size(); ++lane) {
       const std::size_t i = lane - known;
-      const auto state = state_in(first + i, std::string_view(records).substr(i * kRecordBytes, kRecordBytes));
+      const auto state = state_in(first + i, std::string_view(*records).substr(i * kRecordBytes, kRecordBytes));
       if (!state) return;
       lanes[lane] = *state;
     }

@@ -35,7 +35,7 @@ class MidstateLog {
   /// REQUIRES: the blob has matched its digest.
   void keep_as(const std::filesystem::path& path);
 
-  /// Of the pieces [first, end). kCorrupt if a record is missing or damaged.
+  /// Of the pieces [first, end). kCorrupt if a record is missing or damaged; kIo.
   Result<std::vector<PieceHash>> hashes(const MetaInfo& metainfo, std::uint32_t first, std::uint32_t end) const;
   /// Adds the spans that end in [offset, offset + length), as far as they can be read.
   void load(Midstates& into, std::uint64_t offset, std::uint64_t length) const;
@@ -43,7 +43,7 @@ class MidstateLog {
  private:
   Result<Sha256State> state_at(std::uint64_t offset) const;
   /// Zeros for what is missing.
-  std::string read(std::uint64_t first_record, std::size_t count) const;
+  Result<std::string> read(std::uint64_t first_record, std::size_t count) const;
   void write(std::string_view records, std::uint64_t at);
   void flush();
 

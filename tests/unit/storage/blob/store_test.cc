@@ -381,5 +381,13 @@ TEST_F(StoreTest, ListsInOrderWithoutWhatIsDamaged) {
   EXPECT_EQ(store_->remove(expected[0]).error().code, Code::kNotFound);
 }
 
+TEST(MidstateLogTest, TellsAFailedReadFromAMissingRecord) {
+  const auto error_of = [](const char* path) {
+    return MidstateLog(file::open(path, O_RDONLY).value()).continue_at(Midstates::kLaneBytes).error().code;
+  };
+  EXPECT_EQ(error_of("/"), Code::kIo);
+  EXPECT_EQ(error_of("/dev/null"), Code::kCorrupt);
+}
+
 }  // namespace
 }  // namespace kraken::blob
