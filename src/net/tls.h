@@ -22,6 +22,9 @@ class Trust;
 class TlsSocket;
 struct PeerCertificate;
 
+/// The most plaintext that one record holds.
+inline constexpr std::size_t kTlsRecordBytes = 16 << 10;
+
 struct TlsOptions {
   std::string ca_file;       // PEM; "": the system's authorities alone
   bool system_roots = true;  // besides those of ca_file

@@ -1,26 +1,26 @@
 #include "src/net/tls_socket.h"
 
-#include <linux/sock_diag.h>
 #include <openssl/bio.h>
 #include <sys/socket.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <cstdint>
 #include <memory>
 #include <utility>
 
+#include "src/net/socket_memory.h"
+#include "src/net/tls.h"
+
 namespace kraken::net {
 namespace {
 
-constexpr std::size_t kRecordBytes = 16 << 10;
 constexpr std::size_t kRecordOverheadBytes = 32;
 constexpr std::size_t kRecordsMax = 16;
 
 char* inbound() {
   thread_local const auto buffer =
-      std::make_unique_for_overwrite<char[]>(kRecordsMax * (kRecordBytes + kRecordOverheadBytes));
+      std::make_unique_for_overwrite<char[]>(kRecordsMax * (kTlsRecordBytes + kRecordOverheadBytes));
   return buffer.get();
 }
 
@@ -31,10 +31,8 @@ std::string& outbound() {
 
 /// How many bytes the kernel would take without waiting.
 std::size_t room_in(int fd) {
-  std::array<std::uint32_t, SK_MEMINFO_VARS> memory{};
-  socklen_t size = sizeof memory;
-  if (::getsockopt(fd, SOL_SOCKET, SO_MEMINFO, memory.data(), &size) != 0) return 0;
-  return memory[SK_MEMINFO_SNDBUF] - std::min(memory[SK_MEMINFO_SNDBUF], memory[SK_MEMINFO_WMEM_QUEUED]);
+  const SendMemory memory = send_memory(fd).value_or(SendMemory());
+  return memory.limit - std::min(memory.limit, memory.queued);
 }
 
 }  // namespace
@@ -79,8 +77,8 @@ BIO* TlsSocket::new_bio() {
 
 long TlsSocket::read(std::span<char> into) {
   if (unread_.empty()) {
-    const std::size_t records = std::clamp<std::size_t>(expected_ / kRecordBytes, 1, kRecordsMax);
-    const long count = ::recv(fd_, inbound(), records * (kRecordBytes + kRecordOverheadBytes), MSG_DONTWAIT);
+    const std::size_t records = std::clamp<std::size_t>(expected_ / kTlsRecordBytes, 1, kRecordsMax);
+    const long count = ::recv(fd_, inbound(), records * (kTlsRecordBytes + kRecordOverheadBytes), MSG_DONTWAIT);
     has_ended_ = count == 0;
     if (count <= 0) return count;
     unread_ = {inbound(), static_cast<std::size_t>(count)};
@@ -106,8 +104,8 @@ long TlsSocket::write(std::string_view bytes) {
 
 std::size_t TlsSocket::gather(std::size_t bytes) {
   gathers_ = true;
-  if (bytes <= kRecordBytes) return bytes;
-  return std::min(bytes, std::clamp<std::size_t>(room_in(fd_) / kRecordBytes, 1, kRecordsMax) * kRecordBytes);
+  if (bytes <= kTlsRecordBytes) return bytes;
+  return std::min(bytes, std::clamp<std::size_t>(room_in(fd_) / kTlsRecordBytes, 1, kRecordsMax) * kTlsRecordBytes);
 }
 
 int TlsSocket::flush(bool more) {

@@ -6,8 +6,6 @@ namespace {
 constexpr std::uint64_t kUnitBytes = blob::PieceChecks::kUnitBytes;
 static_assert(Midstates::kSpanBytes % kUnitBytes == 0, "no unit lies in two spans");
 
-std::size_t units_in(std::uint64_t bytes) { return (bytes + kUnitBytes - 1) / kUnitBytes; }
-
 /// Where a piece is one lane, the piece hashes are the midstates. The smallest blobs have no others.
 std::shared_ptr<Midstates> midstates_for(const Session& session, PieceRun run) {
   if (session.metainfo().piece_length != Midstates::kLaneBytes || run.count == 1) return session.midstates();
@@ -74,8 +72,8 @@ bool PieceProof::matches_sums() const {
 
 std::span<const std::uint32_t> PieceProof::sums_of(std::uint32_t piece) const {
   const MetaInfo& metainfo = torrent_->metainfo();
-  return std::span(sums_).subspan((piece - run_.first) * units_in(metainfo.piece_length),
-                                  units_in(metainfo.piece_bytes(piece)));
+  return std::span(sums_).subspan((piece - run_.first) * blob::PieceChecks::units_in(metainfo.piece_length),
+                                  blob::PieceChecks::units_in(metainfo.piece_bytes(piece)));
 }
 
 Result<> PieceProof::keep() const {

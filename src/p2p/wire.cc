@@ -1,22 +1,20 @@
 #include "src/p2p/wire.h"
 
-#include <linux/sock_diag.h>
 #include <linux/sockios.h>
 #include <netinet/tcp.h>
 #include <sys/ioctl.h>
 
 #include <algorithm>
-#include <array>
 #include <cstring>
 
 #include "src/base/human.h"
+#include "src/net/socket_memory.h"
 
 namespace kraken::p2p {
 namespace {
 
 constexpr std::size_t kInboxBytes = 4096;
 constexpr std::size_t kWakeBytesMax = 32 * 1024;
-constexpr std::size_t kTlsRecordBytes = 16 * 1024;
 constexpr Duration kProgressEvery = std::chrono::milliseconds(20);
 // A peer that reads more slowly than this is disconnected.
 constexpr std::uint64_t kWriteBytesMin = 1 << 20;
@@ -110,7 +108,7 @@ net::Task<std::size_t> Wire::read_for_a_moment(std::span<char> into, std::functi
   for (int reads = 1; filled < into.size() && taken < kProgressEvery; ++reads) {
     const std::size_t missing = into.size() - filled;
     // TLS may have buffered most of a record, and returns nothing until it has all of it.
-    const std::size_t expected = stream_.has_tls() ? missing - std::min(missing - 1, kTlsRecordBytes) : missing;
+    const std::size_t expected = stream_.has_tls() ? missing - std::min(missing - 1, net::kTlsRecordBytes) : missing;
     // On a fast link the bytes are there already.
     wake_at(std::min(expected, reads > 2 ? kWakeBytesMax : wake_bytes_));
     KR_CO_TRY(const auto count, co_await net::read_some(stream_, into.subspan(filled)));
@@ -167,12 +165,10 @@ bool Wire::is_unreachable() const {
 }
 
 Wire::SendQueue Wire::send_queue() const {
-  std::array<std::uint32_t, SK_MEMINFO_VARS> memory{};
-  socklen_t size = sizeof memory;
+  const auto memory = net::send_memory(fd_);
   int unsent = 0;
-  if (::getsockopt(fd_, SOL_SOCKET, SO_MEMINFO, memory.data(), &size) != 0 || ::ioctl(fd_, SIOCOUTQNSD, &unsent) != 0)
-    return {};
-  return {.at_device = memory[SK_MEMINFO_WMEM_ALLOC], .in_socket = static_cast<std::uint64_t>(unsent)};
+  if (!memory || ::ioctl(fd_, SIOCOUTQNSD, &unsent) != 0) return {};
+  return {.at_device = memory->at_device, .in_socket = static_cast<std::uint64_t>(unsent)};
 }
 
 }  // namespace kraken::p2p

@@ -58,10 +58,6 @@ Result<> each_unit(int fd, std::uint64_t offset, std::uint64_t end, Take take) {
   return each_unit(fd, offset, end, ahead, std::move(take));
 }
 
-std::size_t units_in(std::uint64_t bytes) {
-  return static_cast<std::size_t>((bytes + PieceChecks::kUnitBytes - 1) / PieceChecks::kUnitBytes);
-}
-
 }  // namespace
 
 PieceChecks::PieceChecks(const MetaInfo& metainfo)

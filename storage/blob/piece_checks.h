@@ -32,6 +32,7 @@ namespace kraken::blob {
 class PieceChecks {
  public:
   static constexpr std::uint64_t kUnitBytes = 256 * 1024;
+  static constexpr std::size_t units_in(std::uint64_t bytes) { return (bytes + kUnitBytes - 1) / kUnitBytes; }
 
   /// Nothing was compared yet.
   explicit PieceChecks(const MetaInfo& metainfo);

@@ -131,6 +131,10 @@ class Upload {
   friend class Store;
   Upload(Store& store, std::filesystem::path path, UniqueFd fd, std::uint64_t expected_bytes, Reserve reserve);
   Result<> reserve(std::uint64_t bytes);
+  /// Marks the upload as broken, until the caller has succeeded.
+  Result<> begin_append();
+  /// Counts bytes that are in the file, and hands over each full window.
+  Result<> advance(std::uint64_t bytes);
   void allocate_until(std::uint64_t end);
   /// Gives [handed_bytes_, bytes()) to the disk.
   Result<> hand_over();

@@ -70,31 +70,38 @@ void Upload::hash(std::string_view bytes) {
   if (sha512_) sha512_->update(bytes);
 }
 
-Result<> Upload::write(std::string_view bytes) {
+Result<> Upload::begin_append() {
   if (broken_ || digest_) return fail(Code::kConflict, "cannot append to an upload that has finished or failed");
-  broken_ = true;  // until the end of this call
+  broken_ = true;
+  return {};
+}
+
+Result<> Upload::advance(std::uint64_t bytes) {
+  bytes_ += bytes;
+  return bytes_ - handed_bytes_ >= store_.options_.window_bytes ? hand_over() : Result<>();
+}
+
+Result<> Upload::write(std::string_view bytes) {
+  KR_CHECK(begin_append());
   KR_CHECK(reserve(bytes.size()));
   allocate_until(bytes_ + bytes.size());
   while (!bytes.empty()) {
     const std::string_view part = bytes.substr(0, kPassBytes);
     KR_CHECK(file::write_at(fd(), part, bytes_));
     if (summer_) summer_->update(part);
-    bytes_ += part.size();
     bytes.remove_prefix(part.size());
-    if (bytes_ - handed_bytes_ >= store_.options_.window_bytes) KR_CHECK(hand_over());
+    KR_CHECK(advance(part.size()));
   }
   broken_ = false;
   return {};
 }
 
 Result<> Upload::adopt(const VerifiedPieces& verified) {
-  if (broken_ || digest_) return fail(Code::kConflict, "cannot append to an upload that has finished or failed");
-  broken_ = true;  // until the end of this call
+  KR_CHECK(begin_append());
   for (const auto& [bytes, sum] : verified.pieces) {
     KR_CHECK(reserve(bytes));
     if (summer_) summer_->add_piece(sum, bytes);
-    bytes_ += bytes;
-    if (bytes_ - handed_bytes_ >= store_.options_.window_bytes) KR_CHECK(hand_over());
+    KR_CHECK(advance(bytes));
   }
   if (verified.digest) {
     KR_CHECK(hand_over());
