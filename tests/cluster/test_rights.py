@@ -27,10 +27,21 @@ def typist_on(cluster: Cluster, node: int = 0) -> Typist:
     return typist
 
 
+def test_the_defaults_are_listed_and_can_be_revoked_before_any_grant(kraken: str) -> None:
+    with guarded(kraken, nodes=1) as cluster:
+        typist = typist_on(cluster.start())
+        typist.type("kraken user add alice", words="secret\n")
+        assert re.search(r"group:users +push,overwrite +\*\*", typist.type("kraken grant"))
+        typist.type("kraken revoke user:alice all '**'", code=5)
+        typist.type("".join(code_blocks("guides/authorization.md", "Close an open cluster")).strip())
+        assert push(cluster.nodes[0], basic("alice", "secret"), "other/app", "v1", b"layer")[-1].status == 403
+        assert typist.type("kraken grant").split()[3:] == ["group:agents", "pull", "**"]
+
+
 def test_the_page_as_it_is_typed(kraken: str) -> None:
     blocks = code_blocks("guides/authorization.md", "Manage users and permissions with the CLI")
     add, enter, grant, listing, explain, revoke, remove = "".join(blocks).splitlines()
-    _, revoke_defaults = "".join(code_blocks("guides/authorization.md", "Close an open cluster")).splitlines()
+    revoke_defaults = "".join(code_blocks("guides/authorization.md", "Close an open cluster")).strip()
     with guarded(kraken, nodes=3) as cluster:
         cluster.start()
         typist = typist_on(cluster)

@@ -44,7 +44,8 @@ int change(const Words& words, const auto& route, std::string_view verb) {
 CLI::App* add_words(CLI::App* command, const std::shared_ptr<Words>& words) {
   command->add_option("to", words->to,
                       "Subject: user:NAME, robot:NAME, agent:LABEL, group:NAME, group:users, group:agents or anyone");
-  command->add_option("may", words->may, "Comma-separated permissions: list, pull, push, overwrite, delete, admin");
+  command->add_option("may", words->may,
+                      "Comma-separated permissions: list, pull, push, overwrite, delete, preheat, admin");
   command
       ->add_option("repositories", words->repositories,
                    "Repository patterns: `*` matches one path component, `**` any number")

@@ -220,6 +220,12 @@ net::Task<Saved> change_group(bool enters, Shared deps, const RequestHead& head,
 
 // ---- rules
 
+/// The default rules, while they apply without being stored.
+std::vector<config::AccessRule> implied_rules(const RightsDeps& deps, const Directory& directory) {
+  if (directory.has_only_rules() || deps.gate->has_rules_of_its_own()) return {};
+  return access::rules_without_any();
+}
+
 /// The first rule of a cluster would take from all others what they have without any: so that is written down before.
 net::Task<void> keep_defaults(Shared deps) {
   if (!deps->gate->has_rules_of_its_own()) {
@@ -310,6 +316,9 @@ net::Task<Saved> revoke(Shared deps, const RequestHead& head, Permissions::Rule 
     take_out(may, rule.may);
     return {};
   };
+  KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
+  for (const config::AccessRule& one : implied_rules(*deps, Directory::of(settings)))
+    if (one.to == rule.to && one.repositories == rule.repositories) KR_CO_CHECK(co_await keep_defaults(deps));
   KR_CO_CHECK(co_await change_rule(deps, name, change));
   KR_CO_TRY(Saved answer, co_await behind(deps));
   answer.warning = narrower;
@@ -334,7 +343,9 @@ net::Task<api::Directory> list(Shared deps, const RequestHead& head) {
   const Directory directory = Directory::of(settings);
   api::Directory all;
   const bool sees_all = may(head, http::Verb::kAdmin, "**");
-  for (const config::AccessRule& rule : directory.rules())
+  auto rules = implied_rules(*deps, directory);
+  std::ranges::copy(directory.rules(), std::back_inserter(rules));
+  for (const config::AccessRule& rule : rules)
     if (sees_all || may(head, http::Verb::kAdmin, rule.repositories.front()))
       all.rules.push_back({rule.to.front(), rule.repositories.front(), rule.may});
   const bool wants_groups = head.query("groups") == "true";
