@@ -172,7 +172,7 @@ def test_add_remove_and_replace_under_load(kraken, profile):
         finally:
             load.stop()
         load.check(staying)
-        status = cluster.run("status", "--host", staying[0].host)
+        status = cluster.run("status", "--verbose", "--host", staying[0].host)
         assert status.returncode == 0 and "epoch 4" in status.stdout, status
         assert load.failed == 0, load.errors[:10]
         assert load.slowest < 10 * SLACK, load.slowest

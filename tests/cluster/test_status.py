@@ -3,6 +3,7 @@
 import os
 import re
 import subprocess
+from functools import partial
 
 from tests.harness import Cluster, Node, digest_of, random_bytes, request, wait_for
 
@@ -10,8 +11,8 @@ ALL = "900TB"  # more than any disk has free
 
 
 def words(cluster: Cluster, node: Node) -> str:
-    """Of `kraken status`."""
-    done = subprocess.run([cluster.kraken, "status", "--host", node.host], stdout=subprocess.PIPE, text=True, check=False)
+    """Of `kraken status --verbose`."""
+    done = subprocess.run([cluster.kraken, "status", "--verbose", "--host", node.host], stdout=subprocess.PIPE, text=True, check=False)
     return done.stdout
 
 
@@ -110,6 +111,21 @@ def test_only_what_is_true_is_promised(kraken: str) -> None:
         cluster.wait_ready()
         wait_for(lambda: promise in words(cluster, third), 60, "it is whole again")
         assert all(node.metric("kraken_shards_without_leader") == 0 for node in cluster.nodes)
+
+
+def test_a_new_cluster_names_only_the_nodes_that_it_waits_for(kraken: str) -> None:
+    with Cluster(kraken, nodes=3) as cluster:
+        first, second, third = cluster.nodes
+        for node in (first, second):
+            wait_for(partial(listens, node.start()), 60, f"{node.name} listens")
+        waiting = cluster.run("status")
+        headline, *awaited = waiting.stdout.splitlines()
+        assert waiting.returncode == 4 and "forms once all of its nodes run" in headline, waiting
+        assert [line.split()[0] for line in awaited] == ["origin2:"] and "Connection refused" in awaited[0]
+        third.start()
+        cluster.wait_ready()
+        table = cluster.run("status").stdout
+        assert "Next:" in table and not re.search("epoch|incarnation|roles|voters", table, re.IGNORECASE), table
 
 
 def test_agents_are_listed_by_name_while_they_run(kraken: str) -> None:

@@ -48,7 +48,7 @@ def test_install_grow_lose_a_volume_and_uninstall(sandbox, image):
     start_kubernetes(sandbox, image)
 
     def wait_until_redundant(count):
-        sandbox.wait(f"sleep 3; kubectl exec kraken-0 -- kraken status | grep '^{count} nodes.*may be down or lose its disk'", 400)
+        sandbox.wait(f"sleep 3; kubectl exec kraken-0 -- kraken status --verbose | grep '^{count} nodes.*may be down or lose its disk'", 400)
 
     run("kubectl label node sandbox topology.kubernetes.io/zone=east")
     run(f"{INSTALL} --set service.hosts={{registry.test}},runtime.startupTaint=kraken.io/starting")

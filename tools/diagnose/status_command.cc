@@ -27,6 +27,7 @@ struct Words {
   unsigned watch_seconds = 2;
   std::string exit_when;
   unsigned timeout_seconds = 0;
+  bool verbose = false;
 };
 
 /// The parts of ClusterStatus::backup that the table shows.
@@ -59,7 +60,7 @@ std::string roles_text(const admin::NodeStatus& node) {
 
 /// The ring as the node that has heard of the latest one sees it, what a further one waits for, and the shards on the
 /// way.
-void print_ring(const admin::ClusterStatus& status) {
+void print_ring(const admin::ClusterStatus& status, bool verbose) {
   const std::string waits_for = status.pending_ring_change();
   for (const admin::NodeStatus& node : status.nodes) {
     // Without a quorum, an empty node advises a replacement that cannot work.
@@ -69,7 +70,8 @@ void print_ring(const admin::ClusterStatus& status) {
   const admin::RingStatus ring = status.newest_ring();
   if (ring.epoch == 0) return;
   const auto active = std::ranges::count_if(ring.nodes, &admin::RingMember::is_active);
-  fmt::print("Ring:   epoch {}, {} {}, {}\n", ring.epoch, active, active == 1 ? "node" : "nodes",
+  fmt::print("Ring:   {}{} {}, {}\n", verbose ? fmt::format("epoch {}, ", ring.epoch) : "", active,
+             active == 1 ? "node" : "nodes",
              ring.settled ? "settled" : fmt::format("{} of {} shards rebalanced", ring.satisfied, ring.shards));
   if (!waits_for.empty()) fmt::print("  ring change pending: {}\n", waits_for);
   std::size_t moving = 0;
@@ -88,9 +90,9 @@ std::string repair_text(const admin::ClusterStatus& status) {
   const admin::RepairStatus& repair = status.repair;
   const auto all = status.shards_to_repair();
   const auto satisfied = repair.shards_satisfied;
-  if (all > 0 && satisfied == all) return fmt::format("all blobs are balanced for ring {}", repair.epoch);
+  if (all > 0 && satisfied == all) return "all blobs are balanced";
   std::string text =
-      fmt::format("ring {}: {} of {} shards balanced, {} copies ({}) to make, {} to delete", repair.epoch, satisfied,
+      fmt::format("{} of {} shards balanced, {} copies ({}) to make, {} to delete", satisfied,
                   all, repair.copies_left, bytes_text(repair.bytes_left), repair.let_go_left);
   if (repair.bytes_per_second > 0) text += fmt::format(", {}/s", human_bytes(repair.bytes_per_second));
   if (repair.eta_s) text += fmt::format(", about {} left", human_duration(*repair.eta_s));
@@ -124,16 +126,16 @@ std::string version_text(const admin::NodeStatus& node) {
 }
 
 void print_nodes(const std::vector<admin::NodeStatus>& nodes) {
-  std::vector<std::vector<std::string>> rows{{"NODE", "ADDRESS", "STATE", "UPTIME", "INCARNATION", "LEADS", "LAG",
+  std::vector<std::vector<std::string>> rows{{"NODE", "ADDRESS", "STATE", "UPTIME", "LEADS", "LAG",
                                               "METADATA / FREE", "BLOBS / FREE", "MEMORY", "AGENTS", "VERSION"}};
   for (const admin::NodeStatus& node : nodes) {
     if (!node.up) {
-      rows.push_back({node.label, node.host, "down", "-", "-", "-", "-", "-", "-", "-", "-", "-"});
+      rows.push_back({node.label, node.host, "down", "-", "-", "-", "-", "-", "-", "-", "-"});
       continue;
     }
     const auto& shards = node.groups;
     rows.push_back({node.label, node.host, state_text(node), human_duration(node.uptime_s),
-                    node.incarnation.substr(0, 8), fmt::format("{} of {}", shards.led, shards.total),
+                    fmt::format("{} of {}", shards.led, shards.total),
                     fmt::format("{}", shards.lag_entries), disk_text(node, "metadata"), disk_text(node, "blobs"),
                     bytes_text(node.resident_bytes), fmt::format("{}", node.agents_known.value_or(node.agents_seen)),
                     version_text(node)});
@@ -205,7 +207,29 @@ void print_first_expiry(const std::vector<admin::NodeStatus>& nodes) {
 /// An older node has no "health".
 std::string headline(const admin::ClusterStatus& status) { return status.health ? status.health->text : status.words; }
 
-void print_table(const admin::ClusterStatus& status) {
+/// What only support and membership changes need.
+void print_details(const admin::ClusterStatus& status) {
+  for (const admin::NodeStatus& node : status.nodes)
+    if (node.up) fmt::print("Node:   {}: incarnation {}, roles {}\n", node.label, node.incarnation, roles_text(node));
+  fmt::print("{}\n", status.words);
+}
+
+/// The nodes that keep a cluster from forming. Empty once a reachable node has been a member of one.
+std::vector<const admin::NodeStatus*> awaited_nodes(const admin::ClusterStatus& status) {
+  std::vector<const admin::NodeStatus*> awaited;
+  for (const admin::NodeStatus& node : status.nodes)
+    if (!node.up && status.newest_ring().epoch == 0) awaited.push_back(&node);
+  return awaited;
+}
+
+/// In place of the problems, which all follow from this.
+void print_awaited(const std::vector<const admin::NodeStatus*>& awaited) {
+  fmt::print("Unavailable: the cluster forms once all of its nodes run; start these, or open their ports\n");
+  for (const admin::NodeStatus* node : awaited) fmt::print("  {}: {}\n", node->label, printable(node->error));
+}
+
+void print_table(const admin::ClusterStatus& status, bool verbose) {
+  if (const auto awaited = awaited_nodes(status); !awaited.empty() && !verbose) return print_awaited(awaited);
   if (status.health) fmt::print("{}\n", headline(status));
   for (const admin::Problem& problem : status.problems) print_problem(problem);
   if (const auto& hour = status.last_hour)
@@ -231,14 +255,8 @@ void print_table(const admin::ClusterStatus& status) {
   for (const auto& leader : shards.leaders)
     leaders += fmt::format("{}{} {}", leaders.empty() ? "" : ", ", leader.first, leader.second);
   fmt::print("Shards: {}; leaders: {}\n", shards.total, leaders.empty() ? "none" : leaders);
-  print_ring(status);
+  print_ring(status, verbose);
   fmt::print("{}", rollout_text(status.rollout));
-  for (const admin::NodeStatus& node : status.nodes) {
-    if (node.up) {
-      fmt::print("Roles:  {}\n", roles_text(node));
-      break;
-    }
-  }
   fmt::print("Repair: {}\n", repair_text(status));
   print_remotes(status);
   print_backlogs(status);
@@ -246,7 +264,7 @@ void print_table(const admin::ClusterStatus& status) {
   print_first_expiry(status.nodes);
   for (const std::string& risk : status.zone_risks) fmt::print("Warning: {}\n", risk);
   if (status.next) fmt::print("Next:   {}\n", status.next->words);
-  fmt::print("{}\n", status.words);
+  if (verbose || !status.health) print_details(status);
 }
 
 bool fails_clients(const admin::ClusterStatus& status) {
@@ -316,7 +334,7 @@ int show(const Words& words, Output output) {
   if (output == Output::kJson) {
     fmt::print("{}", cluster.status_text());
   } else {
-    print_table(*status);
+    print_table(*status, words.verbose);
   }
   return fails_clients(*status) ? kExitUnavailable : kExitOk;
 }
@@ -329,6 +347,7 @@ void add_status(CLI::App& app, Invocation& invocation) {
       add_command(app, "status", "Show cluster health: nodes, leaders, lag, disks and agents", kMonitorGroup);
   add_host_option(*command, words->host);
   add_output_option(*command, invocation);
+  command->add_flag("--verbose", words->verbose, "Also show the ring's epoch, incarnations, roles and replica counts");
   CLI::Option* watch =
       command->add_option("--watch", words->watch_seconds, "Check at this interval in seconds, and print each change")
           ->expected(0, 1)
