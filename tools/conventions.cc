@@ -6,6 +6,8 @@
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
+#include <cctype>
 #include <cmath>
 #include <cstdlib>
 #include <fstream>
@@ -47,12 +49,46 @@ bool counts_seconds(const CLI::Option& option) {
          (type.starts_with("INT") || type.starts_with("UINT") || type.starts_with("FLOAT"));
 }
 
+/// By long name. Other options take the name itself, unless their command has chosen one.
+constexpr std::pair<std::string_view, std::string_view> kValueNames[] = {
+    {"FILE", " ca config goal kubernetes-node passphrase-file secrets zone-file "},
+    {"DIR", " blobs checkpoint_dir data dir facts from-backup packages root work-dir "},
+    {"HOST", " blobserver-hostname join node nodes peer-ip pull push "},
+    {"PATTERN", " exclude include on repo tags "},
+    {"DURATION", " overlap pulled-within pushed-within ttl untagged "},
+    {"NAME", " column_family kubernetes-secret load remove-taint "},
+    {"TEXT", " reason search "},
+    {"FORMAT", " output "},
+    {"STATE", " exit-when "},
+    {"PERMISSIONS", " may "},
+    {"PERCENT", " sample "},
+    {"PATH", " socket "},
+    {"ID", " revoke "},
+    {"N", " mutex-profile-fraction "},
+    {"PORT", " agent-registry-port agent-server-port blobserver-port peer-port port "}};
+
+/// Replaces CLI11's TEXT, INT and FLOAT in the help and the manual.
+void name_value(CLI::Option& option, bool is_duration) {
+  const std::string type = value_name(option);
+  const bool is_number = type == "INT" || type == "UINT" || type == "FLOAT";
+  if (option.get_lnames().empty() || (!is_number && type != "TEXT")) return;
+  const std::string& name = option.get_lnames().front();
+  std::string chosen = is_duration ? "DURATION" : is_number ? "N" : name;
+  std::ranges::transform(chosen, chosen.begin(), [](unsigned char c) { return std::toupper(c); });
+  for (const auto& [value, names] : kValueNames)
+    if (names.contains(" " + name + " ")) chosen = value;
+  option.type_name(chosen);
+}
+
 }  // namespace
+
+std::string value_name(const CLI::Option& option) {
+  const std::string type = option.get_type_name();
+  return type.substr(0, type.find(':'));
+}
 
 void apply_conventions(CLI::App& app, Invocation& invocation) {
   add_spellings(app);
-  for (CLI::Option* option : app.get_options())
-    if (counts_seconds(*option)) accept_units(*option);
   if (has_option(app, "--output") && !has_option(app, "--json"))
     app.add_flag_callback("--json", [&invocation] { invocation.output = Output::kJson; }, "Print JSON, like -o json");
   const CLI::Option* const host = app.get_option_no_throw("--host");
@@ -66,6 +102,11 @@ void apply_conventions(CLI::App& app, Invocation& invocation) {
     app.add_flag("--json", invocation.wraps_text, "Print the result's lines and the exit code as JSON");
   if (is_client && app.check_name("rm"))
     app.add_flag("--if-exists", invocation.if_exists, "Exit with 0 instead of 5 if there is nothing to remove");
+  for (CLI::Option* option : app.get_options()) {
+    const bool is_duration = counts_seconds(*option);
+    if (is_duration) accept_units(*option);
+    name_value(*option, is_duration);
+  }
   for (CLI::App* command : app.get_subcommands([](CLI::App*) { return true; })) apply_conventions(*command, invocation);
 }
 

@@ -3,11 +3,18 @@
 
 #include "tools/command.h"
 
+namespace CLI {
+class Option;
+}
+
 namespace kraken::tools {
 
 /// Both spellings of `ls` and `rm`; --if-exists for removing; --json beside --output or --host; --ca beside --host; and
-/// units for options that count seconds.
+/// units for options that count seconds; a name for each option's value.
 void apply_conventions(CLI::App& app, Invocation& invocation);
+
+/// What the help shows in place of the option's value, such as FILE.
+std::string value_name(const CLI::Option& option);
 
 /// Runs the parsed command, with --if-exists and the --json of a command that has no JSON of its own.
 int run_command(const Invocation& invocation);

@@ -70,6 +70,7 @@ void add_explain(CLI::App& app, Invocation& invocation) {
   CLI::App* command =
       add_command(*explain, "access", "Show the rule that allows an action, or the closest rule if it is denied");
   command->add_option("--as", words->subject, "Subject to check: user:NAME, robot:NAME, agent:LABEL or anyone")
+      ->type_name("SUBJECT")
       ->required();
   command->add_option("--group", words->groups, "A group from the subject's issuer; may be repeated");
   command->add_option("--repository", words->repository, "Repository name, such as team/app")

@@ -259,7 +259,8 @@ void add_cert(CLI::App& app, Invocation& invocation) {
   issued->add_option("--label", words->label, "Set the identity: a node label, agent name or client name");
   issued->add_option("--host", words->hosts, "Add a DNS name or IP address to the certificate (repeatable)")
       ->allow_extra_args(false);
-  issued->add_option("--out", words->out, "Write the files to this directory (default: LABEL under --dir)");
+  issued->add_option("--out", words->out, "Write the files to this directory (default: LABEL under --dir)")
+      ->type_name("DIR");
   issued->footer(
       "Example:\n"
       "  kraken cert ca --dir pki\n"

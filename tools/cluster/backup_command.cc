@@ -141,8 +141,9 @@ void add_restore_options(CLI::App& restore, BackupArguments& arguments) {
       "--repo", request.repo,
       "Restore only these repositories: a pattern such as team-a/**, or a regular expression for the whole name");
   repo->transform(as_expression);
-  auto* as = restore.add_option("--as", request.as, "Restore repositories below this prefix");
-  restore.add_option("--at", request.at, "Use the newest backup completed by this time, such as 2026-03-01T14:00:00Z");
+  auto* as = restore.add_option("--as", request.as, "Restore repositories below this prefix")->type_name("PREFIX");
+  restore.add_option("--at", request.at, "Use the newest backup completed by this time, such as 2026-03-01T14:00:00Z")
+      ->type_name("TIME");
   restore.add_flag("--overwrite", request.overwrite, "Move unprotected tags back to their value in the backup");
   restore.add_flag("--rights", request.rights, "Also restore users and permissions into a live cluster");
   restore.add_flag("--from-other", request.from_other, "Accept another cluster's backup although this one has images");
@@ -196,7 +197,8 @@ void add_backup(CLI::App& app, Invocation& invocation) {
                         {" --work-dir /mnt/scratch"});
   add("cancel", "Stop the running backup operation", {""});
 
-  create->add_option("--to", request.location, "Write to this directory on the node instead of backup.to");
+  create->add_option("--to", request.location, "Write to this directory on the node instead of backup.to")
+      ->type_name("DIR");
   create->add_flag("--with-cached", request.with_cached, "Include images cached from upstream registries");
   create->add_flag("--without-backends", request.without_backends,
                    "Leave out images and layers that came with a backend and were never pulled");
@@ -209,7 +211,8 @@ void add_backup(CLI::App& app, Invocation& invocation) {
                    "Use the location as it is: take it over from a cluster that no longer exists, or accept that "
                    "earlier backups are missing");
   for (CLI::App* command : {ls, verify, prune, restore, drill})
-    command->add_option("--from", request.location, "Use this directory on the node instead of backup.to");
+    command->add_option("--from", request.location, "Use this directory on the node instead of backup.to")
+        ->type_name("DIR");
   for (CLI::App* command : {verify, restore, drill})
     command->add_option(
         "backup", arguments->source,

@@ -74,7 +74,7 @@ void add_cert_automation(CLI::App& cert, Invocation& invocation) {
       ->required();
   ensure->add_option("--host", arguments->request.hosts, "Add a DNS name or IP address to the certificate (repeatable)")
       ->allow_extra_args(false);
-  ensure->add_option("--out", arguments->out, "Keep the files in this directory")->required();
+  ensure->add_option("--out", arguments->out, "Keep the files in this directory")->type_name("DIR")->required();
   ensure->add_flag("--watch", arguments->watch, "Repeat every minute until stopped");
   ensure->footer("Example:\n  kraken cert ensure node --label origin0 --host 10.0.0.1 --out /etc/kraken/tls");
   ensure->callback([&invocation, arguments] {

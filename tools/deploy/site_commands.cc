@@ -88,7 +88,9 @@ void add_config_from_env(CLI::App& config, Invocation& invocation) {
       add_command(config, "from-env", "Generate every host's configuration and certificates from .env files");
   command->add_option("files", arguments->sources.files,
                       "Files of NAME=value; the environment wins, then the earlier file");
-  command->add_option("--out", arguments->out, "Write to this directory, keeping the credentials in it")->required();
+  command->add_option("--out", arguments->out, "Write to this directory, keeping the credentials in it")
+      ->type_name("DIR")
+      ->required();
   command->add_option("--packages", arguments->packages, "Look for the Debian package here unless PACKAGE_DIR is set");
   command->add_option("--nodes", arguments->sources.nodes, "Use these hosts instead of CLUSTER_NODE_n");
   command->add_option("--agents", arguments->sources.agents, "Use these hosts instead of AGENT_HOSTS");

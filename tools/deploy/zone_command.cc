@@ -29,7 +29,7 @@ void add_config_zone(CLI::App& config, Invocation& invocation) {
   CLI::App* command = add_command(config, "zone", "Write a Kubernetes worker's zone to a file for --zone-file");
   command->add_option("--kubernetes-node", arguments->node, "Read this Node object")->required();
   command->add_option("--label", arguments->label, "Take the zone from this label")->capture_default_str();
-  command->add_option("--out", arguments->out, "Write to this file")->required();
+  command->add_option("--out", arguments->out, "Write to this file")->type_name("FILE")->required();
   command->footer(
       "Example:\n  kraken config zone --kubernetes-node worker1 --out /zone/name\n\n"
       "If the label cannot be read, it warns and writes an empty file, so that the pod still starts.");

@@ -171,7 +171,7 @@ void add_debug(CLI::App& app, Invocation& invocation) {
   add_host_option(*command, arguments->host);
   command->add_option("-c,--config", arguments->config,
                       "Include this service (default: node.yaml and agent.yaml in /etc/kraken)");
-  command->add_option("--out", arguments->out, "Create this file (default: kraken-debug-TIME.tar)");
+  command->add_option("--out", arguments->out, "Create this file (default: kraken-debug-TIME.tar)")->type_name("FILE");
   command->add_flag("--yes", arguments->yes, "Do not ask for confirmation");
   command->footer(
       "Example:\n  sudo kraken debug bundle\n\nLeaves out keys, passwords, tokens and the paths of URLs. missing.txt "

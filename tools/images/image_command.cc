@@ -278,7 +278,7 @@ void add_pull(CLI::App& app, Invocation& invocation) {
       command->add_option("--load", words->runtime, "Load the image into this runtime, named without its registry")
           ->check(CLI::IsMember({"docker", "podman"}))
           ->excludes(layout);
-  CLI::Option* to = command->add_option("--to", words->directory, "Write the artifact's files to this directory")
+  CLI::Option* to = command->add_option("--to", words->directory, "Write the artifact's files to this directory")->type_name("DIR")
                         ->excludes(layout)
                         ->excludes(load);
   command

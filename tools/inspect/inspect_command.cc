@@ -124,8 +124,8 @@ CLI::Option* add_shard_option(CLI::App& command, RowOptions& rows) {
 
 void add_range_options(CLI::App& command, InspectOptions& options) {
   command.add_option("--prefix", options.rows.prefix, "Show only keys with this prefix, not counting family and shard");
-  command.add_option("--from", options.rows.from, "Start at this key, decoded or as 0xHEX");
-  command.add_option("--to", options.rows.to, "Stop before this key");
+  command.add_option("--from", options.rows.from, "Start at this key, decoded or as 0xHEX")->type_name("KEY");
+  command.add_option("--to", options.rows.to, "Stop before this key")->type_name("KEY");
   command.add_option("--limit,--max_keys", options.rows.limit, "Limit the number of rows");
   add_shard_option(command, options.rows);
   command.add_flag("--no_value", options.rows.no_value, "Print only keys");
@@ -192,7 +192,7 @@ void add_subcommands(CLI::App& parent, Invocation& invocation) {
     add_format_options(*command, options->rows);
     if (command != getting) add_range_options(*command, *options);
   }
-  scanning->add_option("--after", options->rows.after, "Continue after this hexadecimal key");
+  scanning->add_option("--after", options->rows.after, "Continue after this hexadecimal key")->type_name("KEY");
   getting->add_option("key", options->key, "Key, such as library/app:v1, sha256:HEX or 0xHEX");
   dumping->add_flag("--count_only", options->rows.count_only, "Print only the number of rows");
 
