@@ -478,7 +478,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
                                           "matches within one path component, `**` across several. Must match on all nodes.", "a mirror copies only some platforms of an image"));
   KR_OPTION(registry.names, reloads(list("Names of this cluster in image references, as `HOST[:PORT]`. [Runtimes](../start/runtimes.md) pull them through their agent. Must match on all nodes.")));
   KR_OPTION(registry.mirrors, reloads(list("Registries to [cache](../guides/pull-through-cache.md) and to pull through the agents, as `[http://]HOST[:PORT]`. With `*`, runtimes try the agent for all registries, and get 404 for those that are no upstream. Must match on all nodes.")));
-  KR_OPTION(registry.passthrough, boolean("Serve the private images of `registry.mirrors` to clients whose [pull secret](../guides/pull-secrets.md) the registry accepts. Requires authentication. Must match on all nodes."));
+  KR_OPTION(registry.passthrough, boolean("Serve the private images of `registry.mirrors` to clients whose [pull secret](../guides/pull-through-cache.md#pass-pull-secrets-through) the registry accepts. Requires authentication. Must match on all nodes."));
   KR_OPTION(registry.reject_unknown_ns, boolean("Return 404 when a pull's `?ns=` names neither this cluster nor an upstream registry. By "
                                              "default the parameter is then ignored. Agents follow the nodes' setting."));
   return table.take();

@@ -1,6 +1,6 @@
 #pragma once
 // What became of the last minute's requests, and whether they keep failing. Only results count, never durations.
-// docs/operations/health.md gives the rules. Threads: any.
+// docs/reference/problems.md gives the rules. Threads: any.
 
 #include <deque>
 #include <map>

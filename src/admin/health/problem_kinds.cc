@@ -14,9 +14,10 @@ std::span<const ProblemKind> problem_kinds() {
        "Free disk space, or start the stopped nodes."},
       {"pulls_failing", "page", "kraken doctor", "Pulls keep failing on the side of the nodes or agents.",
        "Resolve any other problem first. Otherwise follow the error in the message; it often names an upstream or a "
-       "backend. See docs/operations/health.md."},
+       "backend. See docs/operations/troubleshooting.md."},
       {"pushes_failing", "page", "kraken doctor", "Pushes keep failing on the side of the nodes.",
-       "Resolve any other problem first. Otherwise follow the error in the message. See docs/operations/health.md."},
+       "Resolve any other problem first. Otherwise follow the error in the message. See "
+       "docs/operations/troubleshooting.md."},
       {"no_copy", "page", "kraken repair images --dry-run", "Every copy of some blobs is corrupt or missing.",
        "`kraken repair images` lists the affected images and refills them from a backup, a backend or agents. Push the "
        "rest again."},
