@@ -75,6 +75,7 @@ BENCHMARKS: dict[str, Benchmark] = {
     "swarm/announces": tracker.large_swarm,
     "swarm/capped": capped.capped,
     **{f"fleet/{scenario.name}": scenario for scenario in fleet.SCENARIOS},
+    "fleet/beside_registry": fleet.beside_registry,
     "fleet/lazy": fleet.lazy,
     "fleet/round_trips": fleet.round_trips,
     "fleet/cpu": fleet.cpu,

@@ -23,6 +23,7 @@ from tests.harness.processes import Process
 from tests.harness.slow_disks import slow_file_system
 
 NODES = 3
+FLEET_SIZES = (1, 4, 16, 64)
 TCP_PAYLOAD = 1448 / 1514
 UNITS = {"last": "x lower bound", "copies": "from nodes", "ingress": "x image", "requests": "per host", "busy": "% of the CPU"}
 FLOWS = ("between_nodes", "from_store", "across_zones")  # reported where a scenario has a target for them
@@ -50,6 +51,7 @@ class Scenario:
 
     def __call__(self, context: Context) -> Iterator[Figure]:
         ours = measure(context, self, context.kraken, context.fleet_runs)
+        yield Figure(f"fleet/{self.name}_seconds", "s", [run["seconds"] for run in ours], [ours[0]["bound"]], peer="lower bound")
         for key, unit in (UNITS | {flow: "copies" for flow in FLOWS if flow in self.targets}).items():
             yield Figure(f"fleet/{self.name}_{key}", unit, [run[key] for run in ours], target={"busy": 80, **self.targets}.get(key), at_most=True)
         if context.options.no_peers or self.store or self.cache_bytes:
@@ -148,6 +150,7 @@ def race(cluster: Cluster, links: Links, scenario: Scenario, mbit: float, tag: s
     used = {key: value - before[key] for key, value in counters(cluster, links).items()}
     return {
         "seconds": seconds,
+        "bound": bound,
         "first_layer": max(first_layers) / seconds,
         "all_cpu": (used["agent_cpu"] + used["node_cpu"]) / (size * scenario.hosts / 1e9),
         "last": seconds / bound,
@@ -198,6 +201,15 @@ def measure(context: Context, scenario: Scenario, binary: str | None, runs: int)
         if mbit:
             links.limit(mbit, scenario.round_trip_ms, scenario.node_share)
         return [race(cluster, links, scenario, mbit, tag) for tag in tags]
+
+
+def beside_registry(context: Context) -> Iterator[Figure]:
+    """Three nodes against three servers of docker-registry, whose time grows with the fleet. So the image is small."""
+    for hosts in FLEET_SIZES:
+        scenario = Scenario("", hosts, 10, [size // 4 + 1 for size in image.LAYERS], {})
+        ours, theirs = (measure(context, scenario, binary, context.fleet_runs) for binary in (context.kraken, None))
+        for key, unit in {"seconds": "s", "copies": UNITS["copies"], "busy": UNITS["busy"]}.items():
+            yield Figure(f"fleet/beside_registry_{hosts}_{key}", unit, [run[key] for run in ours], [run[key] for run in theirs], peer="docker-registry")
 
 
 def round_trips(context: Context) -> Iterator[Figure]:

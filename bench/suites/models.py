@@ -28,7 +28,7 @@ GB = 10**9
 def cold(context: Context) -> Iterator[Figure]:
     """Sixteen hosts download four shards that only the hub has. The clock starts once Python has loaded the clients."""
     hosts, shard_bytes, mbit = 16, 30_000_000, context.options.mbit or 30
-    last, copies, busy = [], [], []
+    seconds, bounds, copies, busy = [], [], [], []
     install_client(CLIENTS[0])
     with Links(NODES, hosts) as links, Deployed(context.kraken, agents=hosts, agent_yaml=PLAIN_HTTP) as cluster:
         with inside(links.connect().store.name):
@@ -55,10 +55,12 @@ def cold(context: Context) -> Iterator[Figure]:
                     idle, ticks = (now - then for now, then in zip(idle_and_all_ticks(), ticks_before, strict=True))
                 assert all(client.returncode == 0 for client in clients), outputs
                 assert sum(path.read_bytes() == files[path.name] for path in Path(homes).glob(f"*/hub/*/snapshots/{commit}/*")) == hosts * len(files)
-            last.append((max(float(output.split()[-1]) for output in outputs) - start) / (size * 8 / (mbit * 1e6 * TCP_PAYLOAD)))
+            seconds.append(max(float(output.split()[-1]) for output in outputs) - start)
+            bounds.append(size * 8 / (mbit * 1e6 * TCP_PAYLOAD))
             copies.append(hub.sent.total() / size)
             busy.append(100 * (1 - idle / ticks))
-    yield Figure("models/cold_last", "x lower bound", last, target=1.25, at_most=True)
+    yield Figure("models/cold_seconds", "s", seconds, bounds, peer="lower bound")
+    yield Figure("models/cold_last", "x lower bound", [last / bound for last, bound in zip(seconds, bounds, strict=True)], target=1.25, at_most=True)
     yield Figure("models/cold_from_hub", "copies", copies, target=1.05, at_most=True)
     yield Figure("models/cold_busy", "% of the CPU", busy, target=80, at_most=True)
 
