@@ -17,6 +17,7 @@ def test_the_cli_reference_is_current(kraken: str, update: bool) -> None:
 
 def test_the_cli_reference_has_every_command_and_option_in_the_help(kraken: str) -> None:
     sections = dict(re.findall(r"^#+ kraken (.+)\n((?:(?!#).*\n)*)", PAGE.read_text(), re.MULTILINE))
+    common = re.findall(r"^\| (`-.*?) \|", PAGE.read_text().partition("## Common options")[2].partition("\n## ")[0], re.MULTILINE)
     pending: list[list[str]] = [[]]
     while pending:
         command = pending.pop()
@@ -25,6 +26,8 @@ def test_the_cli_reference_has_every_command_and_option_in_the_help(kraken: str)
         pending += [[*command, name] for name in re.findall(r"^  (\w[\w-]*)", subcommands, re.MULTILINE)]
         if command:
             options = {name for names in re.findall(r"^  (-\S+)", text, re.MULTILINE) for name in names.split(",")}
-            documented = set(re.findall(r"`(-[\w-]+)", sections.pop(" ".join(command))))
+            section = sections.pop(" ".join(command))
+            section += "".join(row for row in common if any(f"{name}`" in section for name in re.findall(r"`--[\w-]+", row)))
+            documented = set(re.findall(r"`(-[\w-]+)", section))
             assert options - {"-h", "--help", "--help-all"} <= documented, command
     assert not sections, "the page documents commands that the help does not list"
