@@ -65,11 +65,11 @@ class Links(contextlib.ExitStack):
                 batch("ip", ["link set lo up", "link set eth0 up", address, route])
         return self
 
-    def limit(self, mbit: float, round_trip_ms: float, node_share: float = 1) -> None:
+    def limit(self, mbit: float, round_trip_ms: float, node_share: float = 1, node_queue_ms: float = QUEUE_MS) -> None:
         """The round trip is added to all traffic except that between nodes."""
         for place in self.places:
-            rate = mbit * node_share if place in self.nodes else mbit
-            bucket = f"root tbf rate {rate}mbit burst {max(BURST_BYTES, int(rate * 500))} latency {QUEUE_MS + round_trip_ms}ms"
+            rate, queue_ms = (mbit * node_share, node_queue_ms) if place in self.nodes else (mbit, QUEUE_MS)
+            bucket = f"root tbf rate {rate}mbit burst {max(BURST_BYTES, int(rate * 500))} latency {queue_ms + round_trip_ms}ms"
             batch("tc", [f"qdisc add dev {place.link} {bucket}"])
             with inside(place.name):
                 batch("tc", [f"qdisc add dev eth0 {bucket}"])

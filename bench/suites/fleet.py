@@ -14,7 +14,7 @@ from bench.clusters import PLAIN_HTTP, start_in
 from bench.context import Context
 from bench.figure import Figure, versus_release
 from bench.fleet import cold, image
-from bench.fleet.links import Links, inside
+from bench.fleet.links import QUEUE_MS, Links, inside
 from bench.fleet.threads import seconds_by_thread
 from bench.host.memory import touched_memory
 from tests.harness import Agent, Cluster, random_bytes, request, wait_for
@@ -24,6 +24,7 @@ from tests.harness.slow_disks import slow_file_system
 
 NODES = 3
 FLEET_SIZES = (1, 4, 16, 64)
+REGISTRY_QUEUE_MS = 1000  # with a short queue, some of the 60 connections on a server's link starve and time out
 TCP_PAYLOAD = 1448 / 1514
 UNITS = {"last": "x lower bound", "copies": "from nodes", "ingress": "x image", "requests": "per host", "busy": "% of the CPU"}
 FLOWS = ("between_nodes", "from_store", "across_zones")  # reported where a scenario has a target for them
@@ -199,7 +200,7 @@ def measure(context: Context, scenario: Scenario, binary: str | None, runs: int)
             digests = [digest for tag in tags for digest in image.push(cluster.nodes[0], tag, scenario.layers)]
             wait_for(lambda: not binary or all(node.has_file(digest) for node in cluster.nodes for digest in digests), 120, "every node has the image")
         if mbit:
-            links.limit(mbit, scenario.round_trip_ms, scenario.node_share)
+            links.limit(mbit, scenario.round_trip_ms, scenario.node_share, QUEUE_MS if binary else REGISTRY_QUEUE_MS)
         return [race(cluster, links, scenario, mbit, tag) for tag in tags]
 
 
