@@ -273,7 +273,7 @@ def up(cluster, check):
         say(f"""
 The cluster is running. To try next:
   {os.path.relpath(cluster.kraken)} status --host {NODES[0]}
-  skopeo copy --dest-tls-verify=false docker-archive:IMAGE.tar docker://{NODES[1]}:15000/my/app:v1
+  skopeo copy --dest-tls-verify=false docker-archive:IMAGE.tar docker://{NODES[1]}:5000/my/app:v1
   skopeo inspect --tls-verify=false docker://{AGENTS[1]}:16000/{IMAGE}
   docker pull {AGENTS[0]}:16000/{IMAGE}
   the web console: http://{NODES[0]}:14002/
