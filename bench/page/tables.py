@@ -140,6 +140,7 @@ TABLES = {
     ),
     "consensus": comparisons(
         ("consensus/leader_killed", "leader_killed", "Writes pause when the leader is killed", "etcd"),
+        ("consensus/leader_killed", "leader_killed_every_shard", "The same, until every shard accepts writes", "etcd"),
         ("consensus/leader_paused", "leader_paused", "When it is paused", "etcd"),
         ("consensus/leader_paused", "leader_paused_every_shard", "The same, until every shard accepts writes", "etcd"),
         ("consensus/leader_cut_off", "leader_cut_off", "When it is cut off", "etcd"),
