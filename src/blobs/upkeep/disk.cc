@@ -42,22 +42,25 @@ net::Task<void> Disk::probe() {
   co_return fail(Code::kDiskFull, "the blob disk of {} has failed: {}", options_.self, failure_);
 }
 
-net::Task<void> Disk::make_room(std::uint64_t bytes, blob::Reserve reserve) {
+net::Task<void> Disk::make_room(std::uint64_t bytes, blob::Reserve reserve, Allocate allocate) {
   if (!failure().empty()) KR_CO_CHECK(co_await probe());
   if (reserve == blob::Reserve::kUsed) co_return Result<>();
-  auto room = co_await evict_for(bytes, blob::Reserve::kKept);
+  auto room = co_await evict_for(bytes, blob::Reserve::kKept, allocate);
   if (!room && room.error().code == Code::kIo) KR_CO_CHECK(co_await probe());
   if (room || room.error().code != Code::kDiskFull || reserve == blob::Reserve::kKept) co_return room;
   borrowed_until_ = system_clock().monotonic() + kBorrowFor;
-  co_return co_await evict_for(bytes, reserve);
+  co_return co_await evict_for(bytes, reserve, allocate);
 }
 
-net::Task<void> Disk::evict_for(std::uint64_t bytes, blob::Reserve reserve) {
+net::Task<void> Disk::evict_for(std::uint64_t bytes, blob::Reserve reserve, Allocate allocate) {
   // Otherwise a blob in the reserve would go while hosts pull it, and gain pushes nothing.
   const bool evicts_cached = reserve == blob::Reserve::kHalf || system_clock().monotonic() >= borrowed_until_.load();
   for (int futile = 0, lost = 0;;) {
     const std::uint64_t seen = evictions_;
-    auto room = co_await file_pool_.run([=, this] { return store_.check_space(bytes, reserve); });
+    auto room = co_await file_pool_.run([=, this]() -> Result<> {
+      KR_CHECK(store_.check_space(bytes, reserve));
+      return allocate ? allocate() : Result<>();
+    });
     if (room || room.error().code != Code::kDiskFull || !can_reclaim_) co_return room;
     if (futile == kFutileReclaimsMax || lost == kLostRacesMax) co_return room;
     Runs::Work work = [=, this](const std::shared_ptr<Run>&) {
@@ -77,13 +80,18 @@ net::Task<void> Disk::reclaim(std::uint64_t bytes, blob::Reserve reserve, Evicta
 
 net::Task<std::shared_ptr<blob::Upload>> Disk::create_upload(std::string name, std::uint64_t bytes,
                                                              blob::Reserve reserve) {
-  for (int lost = 0;; ++lost) {
-    auto made = co_await file_pool_.run([=, this] { return store_.create_upload(name, bytes, reserve); });
-    if (made) co_return shared(*std::move(made));
+  const auto upload = std::make_shared<std::unique_ptr<blob::Upload>>();
+  const Allocate allocate = [=, this]() -> Result<> {
+    KR_TRY(*upload, store_.create_upload(name, bytes, reserve));
+    return {};
+  };
+  if (const auto made = co_await file_pool_.run(allocate); !made) {
     KR_CO_CHECK(co_await probe());
-    if (made.error().code != Code::kDiskFull || lost == kLostRacesMax) co_return std::unexpected(made.error());
-    KR_CO_CHECK(co_await make_room(bytes, reserve));
+    if (made.error().code != Code::kDiskFull || reserve == blob::Reserve::kUsed)
+      co_return std::unexpected(made.error());
+    KR_CO_CHECK(co_await make_room(bytes, reserve, allocate));
   }
+  co_return shared(std::move(*upload));
 }
 
 BodyReader Disk::making_room(BodyReader body, blob::Reserve reserve) {

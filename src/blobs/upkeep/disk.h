@@ -15,8 +15,10 @@ class Disk : public Component {
   using Reclaimer = std::function<net::Task<bool>(std::uint64_t bytes, blob::Reserve reserve, Evictable what)>;
   /// REQUIRES: before the first upload.
   void set_reclaimer(Reclaimer reclaimer);
+  /// Takes space once it is free, on the file pool. kDiskFull: another upload took it first.
+  using Allocate = std::function<Result<>()>;
   /// Evicts blobs if `bytes` do not fit. kDiskFull: they still do not, or the disk has failed.
-  net::Task<void> make_room(std::uint64_t bytes, blob::Reserve reserve = blob::Reserve::kKept);
+  net::Task<void> make_room(std::uint64_t bytes, blob::Reserve reserve = blob::Reserve::kKept, Allocate allocate = {});
   /// A file with `bytes` allocated to it. Evicts again if other uploads took the space that `make_room` had freed.
   net::Task<std::shared_ptr<blob::Upload>> create_upload(std::string name, std::uint64_t bytes, blob::Reserve reserve);
   /// A body that makes room for itself as it is read.
@@ -48,7 +50,7 @@ class Disk : public Component {
     std::uint64_t checked = 0;  // room was made up to this offset
   };
 
-  net::Task<void> evict_for(std::uint64_t bytes, blob::Reserve reserve);
+  net::Task<void> evict_for(std::uint64_t bytes, blob::Reserve reserve, Allocate allocate = {});
   net::Task<void> reclaim(std::uint64_t bytes, blob::Reserve reserve, Evictable what);
   net::Task<std::size_t> read_with_room(BodyReader body, blob::Reserve reserve, std::shared_ptr<BodyProgress> progress,
                                         std::span<char> into);
