@@ -226,14 +226,16 @@ std::vector<config::AccessRule> implied_rules(const RightsDeps& deps, const Dire
   return access::rules_without_any();
 }
 
+bool has_same_key(const config::AccessRule& one, const config::AccessRule& other) {
+  return one.to == other.to && one.repositories == other.repositories;
+}
+
 /// The first rule of a cluster would take from all others what they have without any: so that is written down before.
-net::Task<void> keep_defaults(Shared deps) {
-  if (!deps->gate->has_rules_of_its_own()) {
-    for (const config::AccessRule& one : access::rules_without_any()) {
-      KR_CO_TRY(std::string name, Directory::rule(one));
-      KR_CO_CHECK(co_await put(deps, metadata::kDefaultRules.of(name), Directory::text_of(one.may)));
-      KR_CO_CHECK(co_await put(deps, std::move(name), Directory::text_of(one.may)));
-    }
+net::Task<void> keep_defaults(Shared deps, std::vector<config::AccessRule> implied) {
+  for (const config::AccessRule& one : implied) {
+    KR_CO_TRY(std::string name, Directory::rule(one));
+    KR_CO_CHECK(co_await put(deps, metadata::kDefaultRules.of(name), Directory::text_of(one.may)));
+    KR_CO_CHECK(co_await put(deps, std::move(name), Directory::text_of(one.may)));
   }
   KR_CO_CHECK(co_await put(deps, metadata::kOnlyRules.of(), ""));
   co_return Result<>();
@@ -269,7 +271,8 @@ net::Task<Saved> grant(Shared deps, const RequestHead& head, Permissions::Rule r
     KR_CO_CHECK(deps->metadata->require_version(5, "granting admin on a pattern"));
   }
   KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
-  if (!Directory::of(settings).has_only_rules()) KR_CO_CHECK(co_await keep_defaults(deps));
+  const Directory directory = Directory::of(settings);
+  if (!directory.has_only_rules()) KR_CO_CHECK(co_await keep_defaults(deps, implied_rules(*deps, directory)));
   const auto change = [&rule](std::vector<std::string>& may) -> Result<> {
     take_out(may, rule.may);
     may.insert(may.end(), rule.may.begin(), rule.may.end());
@@ -277,14 +280,14 @@ net::Task<Saved> grant(Shared deps, const RequestHead& head, Permissions::Rule r
   };
   KR_CO_CHECK(co_await change_rule(deps, name, change));
   for (const config::AccessRule& one : access::rules_without_any()) {
-    if (one.to != rule.to || one.repositories != rule.repositories) continue;
+    if (!has_same_key(one, rule)) continue;
     KR_CO_CHECK(co_await change_rule(deps, metadata::kDefaultRules.of(name), [&rule](std::vector<std::string>& may) {
       take_out(may, rule.may);
       return Result<>();
     }));
   }
   KR_CO_TRY(Saved answer, co_await behind(deps));
-  warn_if_unknown(*deps, Directory::of(settings), rule.to.front(), answer);
+  warn_if_unknown(*deps, directory, rule.to.front(), answer);
   co_return answer;
 }
 
@@ -317,8 +320,9 @@ net::Task<Saved> revoke(Shared deps, const RequestHead& head, Permissions::Rule 
     return {};
   };
   KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
-  for (const config::AccessRule& one : implied_rules(*deps, Directory::of(settings)))
-    if (one.to == rule.to && one.repositories == rule.repositories) KR_CO_CHECK(co_await keep_defaults(deps));
+  const auto implied = implied_rules(*deps, Directory::of(settings));
+  if (std::ranges::any_of(implied, std::bind_front(has_same_key, rule)))
+    KR_CO_CHECK(co_await keep_defaults(deps, implied));
   KR_CO_CHECK(co_await change_rule(deps, name, change));
   KR_CO_TRY(Saved answer, co_await behind(deps));
   answer.warning = narrower;
