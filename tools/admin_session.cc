@@ -59,7 +59,7 @@ Result<admin::ClusterStatus> AdminSession::status() {
   }
   timeout = usual;
   if (!response && response.error().code == Code::kUnsupported)  // every release has this route
-    return fail(Code::kNotFound, "the server is not a kraken node; check the address and port in --host");
+    return std::unexpected(client::not_a_node(Code::kNotFound));
   KR_TRY(status_text_, std::move(response));
   KR_TRY(auto whole, parse<admin::ClusterStatus>(status_text_));
   node_hosts_.clear();

@@ -61,7 +61,7 @@ struct JobStream {
     if (text.empty()) {
       can_resume = true;
     } else if (!line.is_object()) {
-      result = fail(Code::kProtocol, "the server is not a kraken node; check the address and port in --host");
+      result = std::unexpected(client::not_a_node());
     } else if (line.contains("error")) {
       result =
           fail(line.value("cancelled", false) ? Code::kCancelled : Code::kUnavailable, "{}", line.value("error", ""));

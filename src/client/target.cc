@@ -7,6 +7,10 @@
 
 namespace kraken::client {
 
+Error not_a_node(Code code) {
+  return {code, "the server is not a kraken node, or this is not its admin port (14002 by default); check --host"};
+}
+
 Error error_of(int status, std::string_view body, std::string_view what) {
   // http/admission.cc answers plain HTTP this way, and the CLI sends that when it has no CA.
   if (status == 400 && body.find("this port speaks TLS") != std::string::npos)

@@ -16,4 +16,7 @@ Result<Target> parse_target(std::string_view text, std::uint16_t default_port);
 /// With the message of an OCI error body, or else the body, and a remedy if there is one.
 Error error_of(int status, std::string_view body, std::string_view what);
 
+/// For a response that no node's admin port gives.
+Error not_a_node(Code code = Code::kProtocol);
+
 }  // namespace kraken::client

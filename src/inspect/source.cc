@@ -4,6 +4,7 @@
 
 #include "http/url.h"
 #include "src/admin/inspect/inspect_requests.h"
+#include "src/client/target.h"
 #include "storage/blob/layout.h"
 #include "storage/kv/rocksdb/open.h"
 #include "storage/kv/rocksdb/tables.h"
@@ -14,8 +15,7 @@ namespace {
 Result<Json> parse_response(const Result<std::string>& text) {
   if (!text) return std::unexpected(text.error());
   Json response = Json::parse(*text, nullptr, false);
-  if (!response.is_object())
-    return fail(Code::kProtocol, "the server is not a kraken node; check the address and port in --host");
+  if (!response.is_object()) return std::unexpected(client::not_a_node());
   return response;
 }
 

@@ -56,7 +56,7 @@ EDGES["src/api"] = ["http", "src/net"] + GROUND
 # The CLI and its libraries.
 EDGES["src/client"] = ["src/artifact", "storage/backend", "http", "src/net"] + GROUND
 EDGES["src/deploy"] = ["src/access", "src/admin", "src/artifact", "src/client/target.h", "src/node/install.h", "src/net"] + GROUND
-EDGES["src/inspect"] = ["src/admin", "storage/kv", "storage/blob/layout.h", "http"] + GROUND
+EDGES["src/inspect"] = ["src/admin", "src/client/target.h", "storage/kv", "storage/blob/layout.h", "http"] + GROUND
 EDGES["src/offline_repair"] = ["consensus/group", "src/metadata/state", "src/metadata/worth.h", "src/ring", "storage/blob", "storage/kv"] + GROUND
 EDGES["src/runtime"] = ["src/registry/mirror_request.h", "storage/backend/factory.h"] + GROUND
 EDGES["src/doctor"] = ["src/access", "src/admin", "src/agent", "src/client/target.h", "src/node", "src/runtime", "storage/kv", "src/net"] + GROUND

@@ -76,9 +76,7 @@ int make(const Words& words, Output output) {
                     {"replaces", words.replace}};
   const auto made = ask(words, api::kCredentials.add_join_token, wanted.dump());
   if (!made) return report(made.error(), kWhat);
-  if (!made->is_object())
-    return report(Error{Code::kProtocol, "the server is not a kraken node; check the address and port in --host"},
-                  kWhat);
+  if (!made->is_object()) return report(client::not_a_node(), kWhat);
   token.authority = made->value("authority", "");
   if (output == Output::kJson)
     fmt::print("{}\n", json{{"id", token.id}, {"token", token.str()}}.dump(2));
@@ -90,9 +88,7 @@ int make(const Words& words, Output output) {
 int list(const Words& words, Output output) {
   const auto found = ask(words, api::kCredentials.list_join_tokens);
   if (!found) return report(found.error(), kWhat);
-  if (!found->is_object() || !found->contains("tokens"))
-    return report(Error{Code::kProtocol, "the server is not a kraken node; check the address and port in --host"},
-                  kWhat);
+  if (!found->is_object() || !found->contains("tokens")) return report(client::not_a_node(), kWhat);
   if (output == Output::kJson) {
     fmt::print("{}\n", found->dump(2));
     return kExitOk;
