@@ -120,10 +120,12 @@ def test_a_new_cluster_names_only_the_nodes_that_it_waits_for(kraken: str) -> No
             wait_for(partial(listens, node.start()), 60, f"{node.name} listens")
         waiting = cluster.run("status")
         headline, *awaited = waiting.stdout.splitlines()
-        assert waiting.returncode == 4 and "forms once all of its nodes run" in headline, waiting
+        assert waiting.returncode == 4 and "no reachable node has joined the cluster yet" in headline, waiting
         assert [line.split()[0] for line in awaited] == ["origin2:"] and "Connection refused" in awaited[0]
         third.start()
         cluster.wait_ready()
+        mistaken = cluster.run("status", "--host", f"{first.host}:5000")
+        assert mistaken.returncode != 0 and "admin port (14002" in mistaken.stdout, mistaken
         table = cluster.run("status").stdout
         assert "Next:" in table and not re.search("epoch|incarnation|roles|voters", table, re.IGNORECASE), table
 

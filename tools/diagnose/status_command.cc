@@ -214,17 +214,18 @@ void print_details(const admin::ClusterStatus& status) {
   fmt::print("{}\n", status.words);
 }
 
-/// The nodes that keep a cluster from forming. Empty once a reachable node has been a member of one.
+/// The nodes that a new or wiped node waits for. Empty once a reachable node has been a member of a cluster.
 std::vector<const admin::NodeStatus*> awaited_nodes(const admin::ClusterStatus& status) {
   std::vector<const admin::NodeStatus*> awaited;
+  if (status.newest_ring().epoch != 0) return awaited;
   for (const admin::NodeStatus& node : status.nodes)
-    if (!node.up && status.newest_ring().epoch == 0) awaited.push_back(&node);
+    if (!node.up) awaited.push_back(&node);
   return awaited;
 }
 
 /// In place of the problems, which all follow from this.
 void print_awaited(const std::vector<const admin::NodeStatus*>& awaited) {
-  fmt::print("Unavailable: the cluster forms once all of its nodes run; start these, or open their ports\n");
+  fmt::print("Unavailable: no reachable node has joined the cluster yet; start these nodes, or open their ports\n");
   for (const admin::NodeStatus* node : awaited) fmt::print("  {}: {}\n", node->label, printable(node->error));
 }
 
