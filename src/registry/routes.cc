@@ -27,7 +27,7 @@ net::Task<> only(http::Exchange& exchange, const std::string& methods, std::stri
 }
 
 net::Task<> pull_only(http::Exchange& exchange) {
-  return only(exchange, "GET, HEAD", "agents only serve pulls; push to a cluster node (default port 15000)");
+  return only(exchange, "GET, HEAD", "agents only serve pulls; push to a cluster node (default port 5000)");
 }
 
 /// Paths under /v2/ that match no route: an endpoint that has no such method, or a name with "..", "" or a slash too many in it.
