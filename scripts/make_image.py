@@ -111,7 +111,7 @@ def main():
     with open(os.path.join(folder, "oci-layout"), "wb") as file:
         file.write(encode({"imageLayoutVersion": "1.0.0"}))
     total = sum(layer["size"] for layer in layers)
-    print(f"{len(layers)} layers, {total / 1e6:.0f} MB")
+    print(f"{len(layers)} layers, {total / 2**20:.0f} MB")
 
 
 if __name__ == "__main__":

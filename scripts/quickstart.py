@@ -19,6 +19,7 @@ NODE_PORTS = [5000, 5003, 14001, 14002, 15000, 15001, 15002, 15003, 15004]
 AGENT_PORTS = [16000, 16001, 16002]
 IMAGE = "demo/debian:v1"
 DISK_BYTES_MIN = 2 << 30
+MB = 1 << 20  # as kraken prints it
 READY_SECONDS = 60
 
 
@@ -95,7 +96,7 @@ class Cluster:
                            f"metadata:\n  path: {self.folder}/node{i}/metadata\nblobs:\n  path: {self.folder}/node{i}/blobs\n  reserve: 500MB\n")
         for i, host in enumerate(AGENTS):
             with open(os.path.join(self.folder, f"agent{i}.yaml"), "w", encoding="utf-8") as file:
-                file.write(f"agent:\n  host: {host}\n\ncluster:\n  hosts: [{', '.join(NODES)}]\n\nstore:\n  path: {self.folder}/agent{i}\n  reserve: 500MB\n")
+                file.write(f"agent:\n  host: {host}\n  label: agent{i}\n\ncluster:\n  hosts: [{', '.join(NODES)}]\n\nstore:\n  path: {self.folder}/agent{i}\n  reserve: 500MB\n")
 
     def start(self):
         pids = {}
@@ -236,8 +237,8 @@ def table(seconds):
     total = [0.0, 0.0]
     for i, host in enumerate(AGENTS):
         text = get(f"http://{host}:16002/metrics").decode()
-        origins = metric(text, "kr_p2p_received_bytes_total", 'from="origin"') / 1e6
-        peers = metric(text, "kr_p2p_received_bytes_total", 'from="peer"') / 1e6
+        origins = metric(text, "kr_p2p_received_bytes_total", 'from="origin"') / MB
+        peers = metric(text, "kr_p2p_received_bytes_total", 'from="peer"') / MB
         total[0] += origins
         total[1] += peers
         say(f"{host:<14} {seconds[i]:>6.2f} s {origins:>11.1f} MB {peers:>9.1f} MB")
@@ -265,8 +266,8 @@ def up(cluster, check):
     say(f"4. Pulled through all three agents at once; verified {blobs} digests on each")
     origins, peers = table(seconds)
     size = sum(layer["size"] for layer in manifest["layers"])
-    if origins + peers < 2.9 * size / 1e6:
-        raise Failure(f"the agents fetched {origins + peers:.0f} MB according to their metrics; expected {3 * size / 1e6:.0f} MB for three copies")
+    if origins + peers < 2.9 * size / MB:
+        raise Failure(f"the agents fetched {origins + peers:.0f} MB according to their metrics; expected {3 * size / MB:.0f} MB for three copies")
     if peers == 0:
         raise Failure("no data came from peers: the swarm did not form")
     if not check:
