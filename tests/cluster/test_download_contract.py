@@ -132,7 +132,10 @@ def test_agents_share_every_blob_and_the_upstream_sends_it_once(kraken):
             assert site.agents[0].registry("HEAD", blob.path).headers["Content-Length"] == str(len(blob.content))
         assert site.finish(reads) == {}
         assert [push.result() for push in site.pushes] == [201] * 3
-        assert site.upstream.bytes_sent < 1.2 * sum(SIZES.values())  # a sixth may have been read as a range too
+        # Not the bytes sent: a node that changes to parallel ranges drops what its first connection has in flight.
+        assert sorted(site.upstream.whole_reads) == sorted(blob.digest for blob in site.of("upstream"))
+        assert not {size // 4 for size in SIZES.values()} & set(site.upstream.resumed_at)
+        assert site.upstream.range_bytes < 1.2 * sum(SIZES.values())  # a sixth may have been read lazily too
         assert sum(agent.metric("kr_p2p_received_bytes_total", **{"from": "peer"}) for agent in site.agents) > 4 * MB
         for agent in site.agents:
             assert 0 < agent.bytes_in("**/data") <= CACHE_BYTES

@@ -77,6 +77,8 @@ class Upstream:
         self.failed_logins = 0
         self.blob_reads = 0
         self.bytes_sent = 0
+        self.whole_reads: list[str] = []  # the digests of blobs requested without a range
+        self.range_bytes = 0  # requested in ranges with an end
         self.resumed_at: list[int] = []  # where open-ended ranges began
         self.second_halves = threading.Event()  # while it is clear, responses of over 1000 bytes stop in the middle of the blob
         self.second_halves.set()
@@ -169,6 +171,9 @@ class Upstream:
             self.resumed_at += [] if ranged[2] else [first]
             headers["Content-Range"] = f"bytes {first}-{last}/{len(content)}"
             content = content[first : last + 1]
+            self.range_bytes += len(content) if ranged[2] else 0
+        elif is_blob and with_body:
+            self.whole_reads.append(digest)
         return self.reply(exchange, 206 if ranged else 200, content, headers, with_body, 1000 if fault == "slow" else self.rate, fault == "cut", middle - first)
 
     def reply(
