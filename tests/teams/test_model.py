@@ -129,6 +129,8 @@ class Model:
                 assert site.ask(site.node, "DELETE", f"/v2/churn/app/manifests/{self.deleted[tag].digest}", login).status == 202
             elif action == "undelete" and self.deleted:
                 tag, is_full = self.chance.choice(sorted(self.deleted)), self.stored() >= QUOTA
+                if is_full:  # each node reads the usage every two seconds
+                    wait_for(lambda: site.ask(site.node, "POST", "/v2/churn/app/blobs/uploads/", login, b"").status == 403, 10, "the node has the usage")
                 done = site.cli("repo", "undelete", f"churn/app:{tag}")
                 assert ("quota exceeded" in done.stderr) == is_full, done
                 if not is_full:
@@ -139,9 +141,11 @@ class Model:
         self.check_disk()
 
     def check_disk(self):
-        layers = {one.layer[7:] for build in self.builds for one in build.platforms}
-        used = sum(path.stat().st_size for path in Path(self.site.node.folder, "blobs").rglob("*") if path.name in layers)
-        assert sum(len(one.content) for build in self.live.values() for one in build.platforms) <= used <= 3 * QUOTA
+        layers = {one.layer[7:]: len(one.content) for build in self.builds for one in build.platforms}
+        on_disk = {path.name for path in Path(self.site.node.folder, "blobs").rglob("*")} & layers.keys()
+        assert sum(layers[name] for name in on_disk) <= 3 * QUOTA
+        in_bucket = {path.parent.name for path in Path(self.site.backend.root).rglob("data")}  # idle layers are evicted
+        assert {one.layer[7:] for build in self.live.values() for one in build.platforms} <= on_disk | in_bucket
 
     def check(self, subject, team):
         site, image, login, base = self.site, self.images[team], self.logins[subject], f"/v2/{team}/app"
