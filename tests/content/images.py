@@ -90,12 +90,12 @@ class Client:
         parts = {f"manifests/{image.name}": image.body} | {f"blobs/{name}": blob for name, blob in image.blobs.items()}
         return all(self.request("GET", path).body == content for path, content in parts.items()) and all(map(self.can_pull, image.children))
 
-    def tags(self) -> list[str]:
-        """Follows pages of two."""
+    def tags(self, may_be_unknown: bool = False) -> list[str]:
+        """Follows pages of two. `may_be_unknown`: only a backend that is down could say that there are none."""
         tags, query = [], "n=2"
         while query:
             answer = self.request("GET", f"tags/list?{query}")
-            assert answer.status in (200, 404), answer
+            assert answer.status in (200, 404) or (may_be_unknown and answer.status == 503), answer
             tags += answer.json().get("tags") or []
             query = answer.headers.get("Link", "").partition("?")[2].partition(">")[0]
         return tags

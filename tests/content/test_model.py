@@ -101,7 +101,7 @@ class Run:
         self.check_source()
         self.source.command("retention", "run", "--yes")
         self.model.apply_retention()
-        expect(self.client.tags(), sorted(self.model.tags), "rule 7: tags after retention")
+        expect(self.client.tags(may_be_unknown=self.bucket_is_down), sorted(self.model.tags), "rule 7: tags after retention")
 
     def evict(self) -> None:
         if (image := self.some_image()) and not self.bucket_is_down:
@@ -158,7 +158,7 @@ class Run:
 
     def check(self, client: Client, images: list[Image], where: str) -> None:
         model = self.model
-        expect(client.tags(), sorted(model.tags), f"{where}: tag list")
+        expect(client.tags(may_be_unknown=self.bucket_is_down), sorted(model.tags), f"{where}: tag list")
         for tag, image in model.tags.items():
             expect(client.resolve(tag), image.name, f"{where}: tag")
         for gone in sorted(model.used_tags - set(model.tags)) + [image.name for image, exists in model.images.items() if not exists]:
