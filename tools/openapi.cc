@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "http/headers.h"
 #include "src/api/messages.h"
 #include "src/api/teams.h"
 #include "src/base/build_info.h"
