@@ -3,6 +3,7 @@
 After each, every way to read must agree with a model, and the disk must hold no more than the quota allows."""
 
 import collections
+import contextlib
 import random
 import time
 from pathlib import Path
@@ -141,9 +142,14 @@ class Model:
         self.check_disk()
 
     def check_disk(self):
-        layers = {one.layer[7:]: len(one.content) for build in self.builds for one in build.platforms}
-        on_disk = {path.name for path in Path(self.site.node.folder, "blobs").rglob("*")} & layers.keys()
-        assert sum(layers[name] for name in on_disk) <= 3 * QUOTA
+        layers = {one.layer[7:] for build in self.builds for one in build.platforms}
+        on_disk, used = set(), 0
+        for path in Path(self.site.node.folder, "blobs").rglob("*"):
+            if path.name in layers:
+                with contextlib.suppress(FileNotFoundError):  # just evicted
+                    used += path.stat().st_size
+                    on_disk.add(path.name)
+        assert used <= 3 * QUOTA
         in_bucket = {path.parent.name for path in Path(self.site.backend.root).rglob("data")}  # idle layers are evicted
         assert {one.layer[7:] for build in self.live.values() for one in build.platforms} <= on_disk | in_bucket
 
