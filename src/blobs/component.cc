@@ -57,6 +57,23 @@ std::shared_ptr<blob::Upload> Component::shared(std::unique_ptr<blob::Upload> up
           }};
 }
 
+net::Task<void> Component::remove_file(Digest digest) {
+  return remove_files({digest}, [this, digest] {
+    const auto removed = store_.remove(digest);
+    return !removed && removed.error().code == Code::kNotFound ? Result<>() : removed;
+  });
+}
+
+net::Task<void> Component::remove_files(std::vector<Digest> digests, std::function<Result<>()> unlink) {
+  const StopSeeding& stop_seeding = resources_.stop_seeding;
+  // First, so that the pool and not the seeder's loop spends the time that freeing a large file takes.
+  if (stop_seeding) KR_CO_CHECK(co_await stop_seeding(digests));
+  KR_CO_CHECK(co_await file_pool_.run(std::move(unlink)));
+  // A peer may have asked for one of them in between.
+  if (stop_seeding) KR_CO_CHECK(co_await stop_seeding(std::move(digests)));
+  co_return Result<>();
+}
+
 Ingest Component::ingest_into(std::shared_ptr<blob::Upload> upload, std::shared_ptr<void> lease) {
   return {.pool = ingest_pool_,
           .large_buffers = resources_.large_buffers,

@@ -33,7 +33,8 @@ struct Resources : std::enable_shared_from_this<Resources> {
   blob::Store& store;
   metadata::Client& metadata;
   Peers& peers;
-  JoinSwarm join_swarm;  // set before the first request; may be empty
+  JoinSwarm join_swarm;      // set before the first request; may be empty
+  StopSeeding stop_seeding;  // the same
   const std::shared_ptr<LargeBuffers> large_buffers;
   net::FilePool ingest_pool;
   net::FilePool file_pool;
@@ -71,6 +72,10 @@ class Component {
   }
   /// Closing an upload unlinks its file, which takes long for a big one: off the loops.
   std::shared_ptr<blob::Upload> shared(std::unique_ptr<blob::Upload> upload);
+  /// Removes a blob's file, if there is one, and frees its space. REQUIRES: as for Store::remove.
+  net::Task<void> remove_file(Digest digest);
+  /// Runs `unlink` on the file pool, and has the seeder close those files: an open file keeps its space.
+  net::Task<void> remove_files(std::vector<Digest> digests, std::function<Result<>()> unlink);
   /// With this node's threads, buffers and limit.
   Ingest ingest_into(std::shared_ptr<blob::Upload> upload, std::shared_ptr<void> lease);
   /// Labels to ask for the bytes, holders first, then owners, without this node.

@@ -60,7 +60,10 @@ void Service::stop() {
   impl_->file_pool.stop();
 }
 
-void Service::set_swarm(JoinSwarm join) { impl_->join_swarm = std::move(join); }
+void Service::set_swarm(JoinSwarm join, StopSeeding stop_seeding) {
+  impl_->join_swarm = std::move(join);
+  impl_->stop_seeding = std::move(stop_seeding);
+}
 const std::string& Service::self() const { return impl_->options.self; }
 StoreId Service::store_id() const { return impl_->store.id(); }
 std::shared_ptr<const ring::Ring> Service::ring() const { return impl_->ring.get(); }

@@ -90,6 +90,8 @@ class SwarmReader {
   virtual net::Task<void> leave() = 0;
 };
 using JoinSwarm = std::function<net::Task<std::unique_ptr<SwarmReader>>(std::string name, Digest digest)>;
+/// Has the seeder close the files of these blobs, once no peer is reading them.
+using StopSeeding = std::function<net::Task<void>(std::vector<Digest> digests)>;
 
 /// What `start_upload` may know beforehand.
 struct UploadHints {
@@ -164,7 +166,7 @@ class Service {
   void stop();
 
   /// REQUIRES: before the first request. Usable until stop().
-  void set_swarm(JoinSwarm join);
+  void set_swarm(JoinSwarm join, StopSeeding stop_seeding);
 
   /// This node's label.
   const std::string& self() const;

@@ -11,9 +11,9 @@ namespace {
 class OriginTorrent final : public p2p::Torrent {
  public:
   OriginTorrent(blob::Blob blob, std::shared_ptr<const MetaInfo> metainfo, std::shared_ptr<blob::PieceChecks> checks,
-                std::unique_ptr<blob::MidstateLog> midstates, blobs::Service& blobs)
+                std::unique_ptr<blob::MidstateLog> midstates, blobs::Service& blobs, const blob::Store& store)
       : blob_(std::move(blob)), metainfo_(std::move(metainfo)), infohash_(metainfo_->infohash()), checks_(std::move(checks)),
-        midstates_(std::move(midstates)), blobs_(blobs) {}
+        midstates_(std::move(midstates)), blobs_(blobs), store_(store) {}
 
   const MetaInfo& metainfo() const override { return *metainfo_; }
   const InfoHash& infohash() const override { return infohash_; }
@@ -23,6 +23,7 @@ class OriginTorrent final : public p2p::Torrent {
   blob::PieceChecks* checks() const override { return checks_.get(); }
   blob::MidstateLog* midstate_log() const override { return midstates_.get(); }
   void damaged(std::uint32_t) override { blobs_.replicas.damaged(blob_.digest); }
+  void note_read() override { store_.note_read(blob_); }
 
  private:
   const blob::Blob blob_;
@@ -31,6 +32,7 @@ class OriginTorrent final : public p2p::Torrent {
   const std::shared_ptr<blob::PieceChecks> checks_;
   const std::unique_ptr<blob::MidstateLog> midstates_;
   blobs::Service& blobs_;
+  const blob::Store& store_;
 };
 
 class SourceTorrent final : public p2p::Torrent {
@@ -79,7 +81,7 @@ net::Task<std::shared_ptr<p2p::Torrent>> OriginPieces::find(Digest digest, std::
     co_return fail(Code::kNotFound, "{}", opened.error().detail);
   }
   if (!opened) co_return std::unexpected(std::move(opened).error());
-  co_return std::make_shared<OriginTorrent>(*std::move(opened), std::move(metainfo), std::move(checks), std::move(midstates), blobs_);
+  co_return std::make_shared<OriginTorrent>(*std::move(opened), std::move(metainfo), std::move(checks), std::move(midstates), blobs_, store_);
 }
 
 net::Task<std::shared_ptr<p2p::Torrent>> OriginPieces::create(const TorrentInfo& info, p2p::Medium) {

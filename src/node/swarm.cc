@@ -63,7 +63,8 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
   scheduler = std::make_unique<p2p::Scheduler>(runtime.loops->next(), *runtime.pool, std::move(options), *pieces,
                                                copy_peer.get());
   storage.blobs->set_swarm(
-      [this](std::string name, Digest digest) { return copy_peer->join(*scheduler, std::move(name), digest); });
+      [this](std::string name, Digest digest) { return copy_peer->join(*scheduler, std::move(name), digest); },
+      [this](std::vector<Digest> digests) { return scheduler->release(std::move(digests)); });
 }
 
 Result<> Swarm::start() {

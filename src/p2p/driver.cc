@@ -26,6 +26,10 @@ bool may_bypass_disk(const Session& session) {
          session.swarm().has_enough_seeders();
 }
 
+bool is_sending(const Session& session) {
+  return std::ranges::any_of(session.links(), [](const auto& link) { return !!link.second->sending.run; });
+}
+
 LinkPtr link_of(const Session& session, swarm::ConnectionId id) {
   const auto found = session.links().find(id);
   return found == session.links().end() ? nullptr : found->second;
@@ -108,6 +112,12 @@ bool Driver::is_idle(const Session& session) const {
   if (!session.readers.demands.empty()) return false;
   const MonotonicTime time = now();
   const MonotonicTime read_at = session.readers.left_at;
+  if (session.is_released() && session.swarm().is_verified()) {
+    const auto has_request = [&](const auto& link) { return uses_.uploader.has_request(link.first); };
+    const bool is_read = time - session.used_at() <= kGivingFor || is_sending(session) ||
+                         std::ranges::any_of(session.links(), has_request);
+    if (session.links().empty() || !is_read) return true;
+  }
   if (session.is_window())
     return time - std::max(read_at, session.traffic.given_at) > kGivingFor || time - read_at > kWindowLingerMax;
   // The stored blob replaces it.
@@ -133,7 +143,16 @@ void Driver::tick(const SessionPtr& session) {
   if (session->swarm().is_verified())
     uses_.links.close_if(
         *session, [&](const Link& link) { return !link.sending.run && time - link.active_at > tuning.seeder_tti; });
-  if (is_idle(*session)) session->close({Code::kCancelled, "the torrent is idle"});
+  close_if_idle(*session);
+}
+
+void Driver::close_if_idle(Session& session) const {
+  if (is_idle(session)) session.close({Code::kCancelled, "the torrent is idle"});
+}
+
+void Driver::release(const Digest& digest) {
+  uses_.sessions.release(digest);
+  if (const SessionPtr session = uses_.sessions.find(digest)) close_if_idle(*session);
 }
 
 net::Task<void> Driver::tick_loop() {
@@ -171,8 +190,7 @@ net::Task<void> Driver::tick_loop() {
 std::set<Digest> Driver::in_use() const {
   std::set<Digest> used;
   for (const SessionPtr& session : uses_.sessions.all()) {
-    const bool gives = now() - session->traffic.given_at < kGivingFor ||
-                       std::ranges::any_of(session->links(), [](auto& one) { return !!one.second->sending.run; });
+    const bool gives = now() - session->traffic.given_at < kGivingFor || is_sending(*session);
     const bool is_pulled = session->is_downloading() && !session->is_lazy();
     if (!session->readers.demands.empty() || is_pulled || gives) used.insert({session->name(), session->first_name()});
   }

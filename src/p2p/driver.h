@@ -30,6 +30,8 @@ class Driver {
   /// Until the agenda is empty.
   void settle();
   net::Task<void> tick_loop();
+  /// As Scheduler::release.
+  void release(const Digest& digest);
   /// As Scheduler::in_use.
   std::set<Digest> in_use() const;
 
@@ -40,6 +42,7 @@ class Driver {
   void tick(const SessionPtr& session);
   /// Whether nothing is left to do for it.
   bool is_idle(const Session& session) const;
+  void close_if_idle(Session& session) const;
 
   Context& context_;
   const Uses uses_;

@@ -40,6 +40,12 @@ void Links::adopt(const LinkPtr& link) {
   context_.counters.links.set(static_cast<double>(links_.size()));
   context_.scope.spawn("p2p.read", read_loop(link));
   context_.scope.spawn("p2p.write", write_loop(link));
+  if (!context_.options.origin) return;
+  const auto note_read = [torrent = link->session->torrent()] {
+    torrent->note_read();
+    return Result<>();
+  };
+  context_.scope.spawn("p2p.note_read", context_.pool.run(note_read));
 }
 
 // --- their end

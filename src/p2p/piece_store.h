@@ -37,6 +37,8 @@ class Torrent {
   virtual blob::MidstateLog* midstate_log() const { return nullptr; }
   /// A piece that was to be given did not match its sum; the peer got an ERROR.
   virtual void damaged(std::uint32_t) {}
+  /// On a node: a peer has connected for it.
+  virtual void note_read() {}
   /// The whole is this host's, its SHA-256 was checked: have() is all, and nothing below is called.
   virtual bool finished() const = 0;
 

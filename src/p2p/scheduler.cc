@@ -89,6 +89,12 @@ net::Task<void> remove_here(Scheduler::Impl* impl, Digest digest) {
   co_return Result<>{};
 }
 
+net::Task<void> release_here(Scheduler::Impl* impl, std::vector<Digest> digests) {
+  for (const Digest& digest : digests) impl->driver.release(digest);
+  impl->driver.settle();  // closes their files
+  co_return Result<>{};
+}
+
 net::Task<void> nothing() { co_return Result<>{}; }
 
 net::Task<std::set<Digest>> in_use_here(Scheduler::Impl* impl) { co_return impl->driver.in_use(); }
@@ -161,6 +167,10 @@ net::Task<std::string> Scheduler::fetch_blob(std::string ns, Digest digest, std:
 net::Task<void> Scheduler::throttle(std::uint64_t bytes) { return net::on(impl_->context.loop.executor(), impl_->receiver.throttle(nullptr, bytes)); }
 
 net::Task<void> Scheduler::remove(Digest digest) { return net::on(impl_->context.loop.executor(), remove_here(impl_.get(), digest)); }
+
+net::Task<void> Scheduler::release(std::vector<Digest> digests) {
+  return net::on(impl_->context.loop.executor(), release_here(impl_.get(), std::move(digests)));
+}
 
 net::Task<std::set<Digest>> Scheduler::in_use() { return net::on(impl_->context.loop.executor(), in_use_here(impl_.get())); }
 

@@ -89,6 +89,8 @@ class Scheduler {
   net::Task<void> throttle(std::uint64_t bytes);
   /// Stops the torrent, closes its connections; downloads of it fail with kCancelled. The file is the caller's business.
   net::Task<void> remove(Digest digest);
+  /// For blobs whose files are being removed: closes each torrent as soon as nobody reads it, at once if nobody does.
+  net::Task<void> release(std::vector<Digest> digests);
   /// Blobs that somebody reads or wants whole here, or that a peer was given a piece of within the last seconds.
   net::Task<std::set<Digest>> in_use();
   /// Ends when the loop has run it: the health probe.

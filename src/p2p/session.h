@@ -111,6 +111,8 @@ class Session : public std::enable_shared_from_this<Session> {
   void discard(Error error);
   /// Like `fail`, but it does not count as a failed download.
   void close(Error reason);
+  /// Its file is being removed, and keeps its disk space until the session ends.
+  void release() { is_released_ = true; }
   void retune(const Tuning& tuning);
   void note_use();
   /// It lacks nothing that is wanted, so the time until now is no standstill.
@@ -167,6 +169,7 @@ class Session : public std::enable_shared_from_this<Session> {
   bool is_lazy() const { return readers.interest == Interest::kRanges && is_hashed_; }
   const std::optional<Error>& failure() const { return failure_; }
   bool is_discarded() const { return is_discarded_; }
+  bool is_released() const { return is_released_; }
   /// The pieces before this one are here.
   std::uint32_t prefix() const { return prefix_; }
   MonotonicTime progress_at() const { return progress_at_; }
@@ -202,6 +205,7 @@ class Session : public std::enable_shared_from_this<Session> {
   std::optional<Error> failure_;
   std::stop_source abandoned_;
   bool is_discarded_ = false;
+  bool is_released_ = false;
   bool is_listed_ = false;
   Report report_;
   std::uint32_t prefix_ = 0;

@@ -46,6 +46,7 @@ net::Task<SessionPtr> Sessions::open(Request request) {
   const auto session =
       std::make_shared<Session>(std::move(torrent), std::move(request), context_.options, context_.pool, agenda_);
   session->open(suspects_.of(session->name()));
+  if (opening_.find(session->name())->is_released) session->release();
   put(session);
   co_return session;
 }
@@ -76,6 +77,11 @@ net::Task<void> Sessions::discard(SessionPtr session, Error error) {
   };
   KR_CO_CHECK(co_await opening_.run(session->name(), run_patiently(context_.pool, remove)));
   co_return Result<>{};
+}
+
+void Sessions::release(const Digest& name) {
+  if (const SessionPtr session = find(name)) session->release();
+  if (const auto opening = opening_.find(name)) opening->is_released = true;
 }
 
 void Sessions::rename(const SessionPtr& session, const Digest& name) {

@@ -22,6 +22,8 @@ class Sessions {
   net::Task<SessionPtr> session_for(Request request);
   /// Fails the session and removes its pieces.
   net::Task<void> discard(SessionPtr session, Error error);
+  /// Session::release for the session of that name, also if it is still being opened.
+  void release(const Digest& name);
   /// Unless the name is taken.
   void rename(const SessionPtr& session, const Digest& name);
   void forget(const SessionPtr& session);
@@ -43,7 +45,10 @@ class Sessions {
   const Suspects& suspects_;
   const std::shared_ptr<Agenda> agenda_;
   std::map<Digest, SessionPtr> sessions_;
-  net::SingleFlight<Digest, SessionPtr> opening_;
+  struct Opening {
+    bool is_released = false;
+  };
+  net::SingleFlight<Digest, SessionPtr, Opening> opening_;
 };
 
 }  // namespace kraken::p2p

@@ -8,7 +8,7 @@ import time
 import pytest
 
 from tests.harness import Cluster, digest_of, random_bytes, wait_for
-from tests.harness.disks import QUICK, blobs_on_disk
+from tests.harness.disks import QUICK, blobs_on_disk, open_removed_files
 
 
 def delete_manifest(node, repository, digest):
@@ -27,7 +27,7 @@ def run(kraken, node, *words, code=0):
 def test_a_deleted_image_goes_and_comes_back(kraken):
     with Cluster(kraken, agents=2, node_yaml=QUICK) as cluster:
         first, second, third = cluster.start().nodes
-        shared, own = random_bytes(300_000, 1), random_bytes(200_000, 2)
+        shared, own = random_bytes(300_000, 1), random_bytes(2_000_000, 2)
         kept, _ = first.push_image("team/kept", "v1", [shared])
         gone, _ = second.push_image("team/gone", "v1", [shared, own])
         assert cluster.agents[0].pull_blob("team/gone", digest_of(own)) == own
@@ -36,6 +36,7 @@ def test_a_deleted_image_goes_and_comes_back(kraken):
 
         delete_manifest(third, "team/gone", gone)
         wait_for(lambda: not {digest_of(own), gone} & blobs_on_disk(cluster), 60, "nobody has the files of what was deleted")
+        wait_for(lambda: not any(map(open_removed_files, cluster.nodes)), 30, "no seeder keeps their space")
         for node in cluster.nodes:
             assert node.registry("HEAD", f"/v2/team/gone/blobs/{digest_of(own)}").status == 404
             assert node.pull_blob("team/kept", digest_of(shared)) == shared

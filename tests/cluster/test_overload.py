@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.harness import Production, wait_for
+from tests.harness import Cluster, Production, digest_of, wait_for
 from tests.harness.access import basic, push
 from tests.harness.cpu_limit import cpu_limit
-from tests.harness.disks import read_only, small_disk
+from tests.harness.disks import open_removed_files, read_only, small_disk
 from tests.harness.pulls import check_pull
 
 MB = 1 << 20
@@ -22,6 +22,14 @@ def pull_cold(cluster, hosts, tag, size=2 * MB, repository="upstream/app"):
     manifest = cluster.upstream.image(tag, layers)
     with ThreadPoolExecutor(len(hosts)) as pool:
         list(pool.map(lambda host: check_pull(host, repository, tag, manifest, layers), hosts))
+
+
+def use_blob_disks(stack, cluster, size, *options):
+    for node in cluster.nodes:
+        stack.enter_context(small_disk(f"{node.folder}/disk", size, *options))
+        stack.callback(node.kill)
+        config = Path(node.config)
+        config.write_text(config.read_text().replace(f"{node.folder}/blobs", f"{node.folder}/disk/blobs").replace(f"{node.folder}/uploads", f"{node.folder}/disk/uploads"))
 
 
 def total(processes, name, **labels):
@@ -97,15 +105,28 @@ def test_abandoned_uploads_stop_only_their_own_user(cluster):
 def test_upstream_pulls_work_on_disks_that_take_no_pushes(kraken):
     with contextlib.ExitStack() as stack:
         cluster = stack.enter_context(Production(kraken, agents=2))
-        for node in cluster.nodes:
-            stack.enter_context(small_disk(f"{node.folder}/disk", "60m"))
-            stack.callback(node.kill)
-            config = Path(node.config)
-            config.write_text(config.read_text().replace(f"{node.folder}/blobs", f"{node.folder}/disk/blobs").replace(f"{node.folder}/uploads", f"{node.folder}/disk/uploads"))
+        use_blob_disks(stack, cluster, "60m")
         cluster.start()
         assert cluster.nodes[0].registry("POST", "/v2/team-a/app/blobs/uploads/").status == 507
         for index in range(12):  # more than fits, so that earlier ones are evicted
             pull_cold(cluster, cluster.agents, f"v{index}", 4 * MB)
+        for index in range(4):  # each needs the space of the one that was seeded just before
+            pull_cold(cluster, cluster.agents, f"large{index}", 20 * MB)
+        wait_for(lambda: not any(map(open_removed_files, cluster.nodes)), 30, "the nodes close evicted files")
+
+
+def test_eviction_learns_of_a_pull_through_the_swarm(kraken):
+    with contextlib.ExitStack() as stack:
+        cluster = stack.enter_context(Cluster(kraken, nodes=1, agents=2))
+        use_blob_disks(stack, cluster, "2g", "noatime")
+        node, layer = cluster.start().nodes[0], os.urandom(4 * MB)
+        node.push_image("team/app", "v1", [layer])
+        [file] = node.find(f"**/{digest_of(layer)[7:]}")
+        for agent in cluster.agents:  # the second finds the torrent open
+            os.utime(file, ns=(0, file.stat().st_mtime_ns))
+            assert agent.pull_blob("team/app", digest_of(layer)) == layer
+            wait_for(lambda: file.stat().st_atime > 0, 30, "the node notes the read")
+            agent.kill()
 
 
 @pytest.mark.cluster(agents=1)

@@ -23,6 +23,12 @@ def blobs_on_disk(cluster: Cluster) -> set[str]:
     return {digest for node in cluster.nodes for digest in files_of(node)}
 
 
+def open_removed_files(node: Node) -> list[str]:
+    """Blobs that are removed but keep their disk space, because the node has them open."""
+    command = ["find", f"/proc/{node.running.pid}/fd", "-ignore_readdir_race", "-lname", "*/blobs/* (deleted)"]
+    return subprocess.run(command, check=True, capture_output=True, text=True).stdout.split()
+
+
 def written_bytes(path: str) -> int:
     """The file's size without trailing zeros, which a write-ahead log preallocates (docs/formats/wal.md)."""
     with open(path, "rb") as file:
@@ -30,10 +36,10 @@ def written_bytes(path: str) -> int:
 
 
 @contextlib.contextmanager
-def small_disk(folder: str, size: str) -> Iterator[None]:
+def small_disk(folder: str, size: str, *options: str) -> Iterator[None]:
     """A tmpfs of its own at `folder`."""
     os.makedirs(folder, exist_ok=True)
-    done = subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "kraken-test", folder], stderr=subprocess.PIPE, text=True, check=False)
+    done = subprocess.run(["mount", "-t", "tmpfs", "-o", ",".join([f"size={size}", *options]), "kraken-test", folder], stderr=subprocess.PIPE, text=True, check=False)
     require(done.returncode == 0, f"cannot mount a tmpfs: {done.stderr.strip()}")
     try:
         yield

@@ -94,7 +94,7 @@ net::Task<void> Collector::release_here(std::vector<Digest> digests) {
     if (!records[i]) co_return std::unexpected(records[i].error());
     if (!records[i]->row) orphans.push_back(digests[i]);  // one with a record is none, whatever its state
   }
-  auto unlink = [this, guards, orphans = std::move(orphans)]() -> Result<> {
+  auto unlink = [this, guards, orphans]() -> Result<> {
     for (const Digest& digest : orphans) {
       const auto removed = store_.remove_orphan(digest);
       if (!removed && removed.error().code != Code::kNotFound)
@@ -103,7 +103,7 @@ net::Task<void> Collector::release_here(std::vector<Digest> digests) {
     guards->clear();
     return {};
   };
-  co_return co_await file_pool_.run(std::move(unlink));
+  co_return co_await remove_files(std::move(orphans), std::move(unlink));
 }
 
 }  // namespace kraken::blobs

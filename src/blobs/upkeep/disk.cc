@@ -11,9 +11,12 @@ constexpr Duration kAsk = std::chrono::seconds(1);
 constexpr Duration kLook = std::chrono::seconds(2);
 constexpr Duration kBorrowFor = std::chrono::minutes(5);
 constexpr std::uint64_t kBodyStepBytes = 8 << 20;  // read between two checks of the free space
-// The reclaim that a caller joins may be for other bytes, so one that evicts nothing does not prove a full disk.
+// A seeder closes an evicted blob's file within three seconds of its last piece.
+constexpr Duration kFreeingTime = std::chrono::seconds(5);
+constexpr Duration kFreeingPoll = std::chrono::milliseconds(100);
+// A caller's own reclaims that evict nothing, and those that take too long.
 constexpr int kFutileReclaimsMax = 3;
-// How often other uploads may take the space that was freed for one.
+// How often other uploads may take the space that was freed for one, or run their reclaim instead of its own.
 constexpr int kLostRacesMax = 64;
 
 }  // namespace
@@ -42,14 +45,24 @@ net::Task<void> Disk::probe() {
   co_return fail(Code::kDiskFull, "the blob disk of {} has failed: {}", options_.self, failure_);
 }
 
-net::Task<void> Disk::make_room(std::uint64_t bytes, blob::Reserve reserve, Allocate allocate) {
+net::Task<void> Disk::take_room(std::uint64_t bytes, blob::Reserve reserve, Allocate allocate) {
   if (!failure().empty()) KR_CO_CHECK(co_await probe());
   if (reserve == blob::Reserve::kUsed) co_return Result<>();
   auto room = co_await evict_for(bytes, blob::Reserve::kKept, allocate);
   if (!room && room.error().code == Code::kIo) KR_CO_CHECK(co_await probe());
   if (room || room.error().code != Code::kDiskFull || reserve == blob::Reserve::kKept) co_return room;
+  co_return co_await borrow_room(bytes, std::move(allocate));
+}
+
+net::Task<void> Disk::borrow_room(std::uint64_t bytes, Allocate allocate) {
   borrowed_until_ = system_clock().monotonic() + kBorrowFor;
-  co_return co_await evict_for(bytes, reserve, allocate);
+  auto room = co_await evict_for(bytes, blob::Reserve::kHalf, allocate);
+  const MonotonicTime deadline = freeing_until_;
+  while (!room && room.error().code == Code::kDiskFull && system_clock().monotonic() < deadline) {
+    KR_CO_CHECK(co_await net::sleep_for(kFreeingPoll));
+    room = co_await evict_for(bytes, blob::Reserve::kHalf, allocate);
+  }
+  co_return room;
 }
 
 net::Task<void> Disk::evict_for(std::uint64_t bytes, blob::Reserve reserve, Allocate allocate) {
@@ -63,18 +76,23 @@ net::Task<void> Disk::evict_for(std::uint64_t bytes, blob::Reserve reserve, Allo
     });
     if (room || room.error().code != Code::kDiskFull || !can_reclaim_) co_return room;
     if (futile == kFutileReclaimsMax || lost == kLostRacesMax) co_return room;
+    // Another caller's reclaim may be barred from cached blobs, so it does not prove a full disk.
+    const auto is_own = std::make_shared<std::atomic<bool>>(false);
     Runs::Work work = [=, this](const std::shared_ptr<Run>&) {
+      *is_own = true;
       return reclaim(bytes, reserve, {.cached = evicts_cached, .small = true});
     };
     const auto reclaimed = co_await runs_.join(scope(), "eviction", std::move(work), options_.fetch_wait);
     if (!reclaimed && reclaimed.error().code == Code::kCancelled) co_return reclaimed;
-    ++(evictions_ == seen ? futile : lost);
+    ++(evictions_ == seen && (*is_own || !reclaimed) ? futile : lost);
   }
 }
 
 net::Task<void> Disk::reclaim(std::uint64_t bytes, blob::Reserve reserve, Evictable what) {
   KR_CO_TRY(const bool has_evicted, co_await reclaimer_(bytes, reserve, what));
-  if (has_evicted) ++evictions_;
+  if (!has_evicted) co_return Result<>();
+  freeing_until_ = system_clock().monotonic() + kFreeingTime;
+  ++evictions_;
   co_return Result<>();
 }
 
@@ -89,7 +107,7 @@ net::Task<std::shared_ptr<blob::Upload>> Disk::create_upload(std::string name, s
     KR_CO_CHECK(co_await probe());
     if (made.error().code != Code::kDiskFull || reserve == blob::Reserve::kUsed)
       co_return std::unexpected(made.error());
-    KR_CO_CHECK(co_await make_room(bytes, reserve, allocate));
+    KR_CO_CHECK(co_await take_room(bytes, reserve, allocate));
   }
   co_return shared(std::move(*upload));
 }

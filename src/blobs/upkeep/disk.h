@@ -15,10 +15,10 @@ class Disk : public Component {
   using Reclaimer = std::function<net::Task<bool>(std::uint64_t bytes, blob::Reserve reserve, Evictable what)>;
   /// REQUIRES: before the first upload.
   void set_reclaimer(Reclaimer reclaimer);
-  /// Takes space once it is free, on the file pool. kDiskFull: another upload took it first.
-  using Allocate = std::function<Result<>()>;
   /// Evicts blobs if `bytes` do not fit. kDiskFull: they still do not, or the disk has failed.
-  net::Task<void> make_room(std::uint64_t bytes, blob::Reserve reserve = blob::Reserve::kKept, Allocate allocate = {});
+  net::Task<void> make_room(std::uint64_t bytes, blob::Reserve reserve = blob::Reserve::kKept) {
+    return take_room(bytes, reserve, {});
+  }
   /// A file with `bytes` allocated to it. Evicts again if other uploads took the space that `make_room` had freed.
   net::Task<std::shared_ptr<blob::Upload>> create_upload(std::string name, std::uint64_t bytes, blob::Reserve reserve);
   /// A body that makes room for itself as it is read.
@@ -50,6 +50,12 @@ class Disk : public Component {
     std::uint64_t checked = 0;  // room was made up to this offset
   };
 
+  /// Takes space once it is free, on the file pool. kDiskFull: another upload took it first.
+  using Allocate = std::function<Result<>()>;
+
+  net::Task<void> take_room(std::uint64_t bytes, blob::Reserve reserve, Allocate allocate);
+  /// For a fetch, which may use half of the reserve, and waits for the space of blobs that were just evicted.
+  net::Task<void> borrow_room(std::uint64_t bytes, Allocate allocate);
   net::Task<void> evict_for(std::uint64_t bytes, blob::Reserve reserve, Allocate allocate = {});
   net::Task<void> reclaim(std::uint64_t bytes, blob::Reserve reserve, Evictable what);
   net::Task<std::size_t> read_with_room(BodyReader body, blob::Reserve reserve, std::shared_ptr<BodyProgress> progress,
@@ -57,7 +63,8 @@ class Disk : public Component {
 
   Reclaimer reclaimer_;  // read once can_reclaim_ is set
   std::atomic<bool> can_reclaim_{false};
-  std::atomic<std::uint64_t> evictions_{0};  // reclaims that evicted something
+  std::atomic<std::uint64_t> evictions_{0};     // reclaims that evicted something
+  std::atomic<MonotonicTime> freeing_until_{};  // until then, readers may keep an evicted blob's file open
   std::atomic<Room> room_{Room::kHere};
   std::atomic<bool> evicts_{false};
   std::atomic<bool> is_short_{false};  // of space

@@ -25,8 +25,7 @@ net::Task<std::uint64_t> BackendCache::evict(Digest digest, Evictable what) {
     if (!metadata_.pauses().outbound) scope().spawn("blobs.write_back", write_back_here(digest, left.lost_by->name));
     co_return fail(Code::kConflict, "cannot evict blob {}: it is missing from {}", digest.str(), left.lost_by->title());
   }
-  auto removed = co_await file_pool_.run([this, digest] { return store_.remove(digest); });
-  if (!removed && removed.error().code != Code::kNotFound) co_return std::unexpected(std::move(removed).error());
+  KR_CO_CHECK(co_await remove_file(digest));
   counters().evicted_bytes.add(static_cast<double>(left.bytes));
   co_return left.bytes;
 }

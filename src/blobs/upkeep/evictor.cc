@@ -175,8 +175,10 @@ net::Task<bool> Evictor::Impl::reclaim(std::uint64_t bytes, blob::Reserve reserv
   };
   Goal goal{what, WallTime::max(), fits};
   KR_CO_CHECK(co_await evict(goal, true));
-  // Scans that free nothing take at most a tenth of the time.
-  if (goal.freed == 0) reclaim_after.at(what.cached) = started + 10 * (system_clock().monotonic() - started);
+  // Scans that free nothing take at most a tenth of the time. The number of rows limits the rest too, because a scan
+  // may have spent its time waiting for an election.
+  if (goal.freed == 0)
+    reclaim_after.at(what.cached) = std::min(started + 10 * (system_clock().monotonic() - started), scan_after);
   co_return goal.freed > 0;
 }
 

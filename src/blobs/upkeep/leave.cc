@@ -54,8 +54,7 @@ net::Task<void> Replicas::let_go_locked(Digest digest, metadata::BlobRow row, st
     stores.push_back(held->store);
   }
   KR_CO_CHECK(co_await metadata_.leave(digest, store_.id(), row.generation, std::move(stores)));
-  auto removed = co_await file_pool_.run([this, digest] { return store_.remove(digest); });
-  if (!removed && removed.error().code != Code::kNotFound) co_return removed;
+  KR_CO_CHECK(co_await remove_file(digest));
   counters().let_go.add();
   co_return Result<>();
 }
@@ -83,7 +82,7 @@ net::Task<Scrubbed> Replicas::scrub_locked(Digest digest, Orphans orphans) {
     if (!bytes) co_return Scrubbed::kGood;
     if (orphans == Orphans::kStay) co_return Scrubbed::kWaits;
     if (orphans == Orphans::kReturn) co_return Scrubbed::kReturned;
-    KR_CO_CHECK(co_await file_pool_.run([this, digest] { return store_.remove(digest); }));
+    KR_CO_CHECK(co_await remove_file(digest));
     co_return Scrubbed::kOrphan;
   }
   if (!found.readable()) co_return bytes ? Scrubbed::kWaits : Scrubbed::kGood;

@@ -290,6 +290,35 @@ TEST(Scheduler, RemovingATorrentFailsItsDownloads) {
   EXPECT_EQ(done.error().code, Code::kCancelled);
 }
 
+TEST(Scheduler, AReleasedTorrentIsClosedAtOnceIfNobodyReadsIt) {
+  MemoryTracker tracker;
+  Peer origin(nullptr);
+  Peer agent(&tracker);
+  const Blob blob(4 * 256 * 1024);
+  offer(tracker, origin, blob);
+  ASSERT_TRUE(agent.wait(agent.download(blob.metainfo.digest).value()));
+  ASSERT_TRUE(eventually([&] { return origin.stats().connections == 0; }));
+  ASSERT_EQ(origin.stats().torrents, 1U);
+  ASSERT_TRUE(net::block_on(origin.loop.executor(), origin.scheduler->release({blob.metainfo.digest})));
+  EXPECT_EQ(origin.stats().torrents, 0U);
+}
+
+TEST(Scheduler, AReleasedTorrentIsClosedAfterItsPeersHaveFinished) {
+  MemoryTracker tracker;
+  SchedulerOptions slow;
+  slow.tuning.egress_bytes_per_second = 2 << 20;
+  Peer origin(nullptr, slow);
+  Peer agent(&tracker);
+  const Blob blob(64 * 64 * 1024, 64 * 1024);
+  offer(tracker, origin, blob);
+  const auto handle = agent.download(blob.metainfo.digest).value();
+  ASSERT_TRUE(eventually([&] { return agent.stats().bytes_from_origins > 0; }));
+  origin.store.remove(blob.metainfo.digest);
+  ASSERT_TRUE(net::block_on(origin.loop.executor(), origin.scheduler->release({blob.metainfo.digest})));
+  ASSERT_TRUE(agent.wait(handle));
+  EXPECT_TRUE(eventually([&] { return origin.stats().torrents == 0; }));
+}
+
 TEST(Scheduler, ADownloadThatGetsNothingFailsAfterTheLeecherTti) {
   MemoryTracker tracker;
   SchedulerOptions impatient;

@@ -114,6 +114,10 @@ class FileStore final : public PieceStore {
     torrents_[metainfo.digest] = torrent;
     return torrent;
   }
+  void remove(const Digest& digest) {
+    std::scoped_lock lock(mutex_);
+    torrents_.erase(digest);
+  }
   std::string read(const Digest& digest) { return file::read_all(folder_.path() / digest.hex(), 1u << 30).value_or("unreadable"); }
 
   net::Task<std::shared_ptr<Torrent>> find(Digest digest, std::string) override {
