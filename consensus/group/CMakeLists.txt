@@ -7,7 +7,7 @@ set(engine links.cc
   storage/applier.cc storage/apply_turn.cc storage/log_writer.cc storage/row_journal.cc storage/sessions.cc
   peers/connectivity.cc peers/peers.cc peers/router.cc peers/topology.cc
   replication/catch_up.cc replication/replica_set.cc
-  requests/query_server.cc requests/shard_client.cc requests/shard_server.cc
+  requests/query_server.cc requests/shard_client.cc requests/shard_server.cc requests/view_queue.cc
   membership/admission.cc membership/adoption.cc membership/formation.cc membership/ring_changes.cc
   placement/leader_balancer.cc placement/reconcile.cc placement/replica_mover.cc placement/replica_reaper.cc
   health/divergence.cc health/fences.cc health/lost_syncs.cc health/node_health.cc health/row_repair.cc

@@ -22,7 +22,7 @@ Engine::Engine(const Ports& ports, NodeOptions options, const Tuning& tuning, co
                 {.hello = [this](std::size_t peer) { return admission_.hello(peer, Hello::Purpose::kSnapshot); },
                  .trusted = [this](const Replica& replica) { return !fences_.has(replica, Fences::kOutvoted); },
                  .replaced = [this](Replica& replica) { on_rows_replaced(replica); }}),
-      queries_(context_, topology_, router_, replicas_, client_, [this] { repair_.check(); }),
+      queries_(context_, topology_, router_, replicas_, client_, views_, [this] { repair_.check(); }),
       formation_(context_, peers_, topology_, replicas_, loaded),
       admission_(context_, peers_, topology_, formation_, loaded),
       fences_(context_, replicas_, [this](Replica& replica) { stop_serving(replica); }) {
@@ -41,6 +41,7 @@ Result<> Engine::start() {
 void Engine::stop() {
   context_.stop();
   client_.expire();
+  views_.expire();
   context_.answers.deliver();
 }
 
@@ -79,6 +80,7 @@ void Engine::tick() {
   const MonotonicTime now = context_.now();
   router_.expire();
   client_.expire();
+  views_.expire();
   if (now >= next_moves_) {
     for (Replica* replica : replicas_.all())
       if (replica->leads()) replica->led = now;
@@ -142,7 +144,12 @@ net::Task<std::string> Engine::query(ShardId shard, std::string query, Read read
       ready = co_await wait(deadline, begin);
     }
     if (!ready && ready.error().code != Code::kNotLeader) co_return ready;
-    if (auto result = ready ? queries_.run(shard, query, epoch) : std::nullopt) co_return std::move(*result);
+    if (ready) {
+      const std::optional<ReadView> current = views_.ready(shard);
+      const Result<ReadView> view = current ? *current : co_await views_.next(shard, deadline);
+      if (!view && view.error().code != Code::kOverloaded) co_return std::unexpected(view.error());
+      if (auto result = view ? queries_.run(shard, query, *view, epoch) : std::nullopt) co_return std::move(*result);
+    }
   }
   const auto kind = read == Read::kLinearizable ? Request::Kind::kQuery : Request::Kind::kQueryLocal;
   co_return co_await query_any(shard, kind, std::move(query), deadline);

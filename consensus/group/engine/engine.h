@@ -21,6 +21,7 @@
 #include "consensus/group/placement/replica_reaper.h"
 #include "consensus/group/requests/query_server.h"
 #include "consensus/group/requests/shard_server.h"
+#include "consensus/group/requests/view_queue.h"
 
 namespace kraken::group {
 
@@ -101,6 +102,7 @@ class Engine final : private ReplicaSet::Listener, private Router::Handler {
   CatchUp catch_up_;
   ShardServer server_{context_, router_, replicas_};
   ShardClient client_{context_, peers_, topology_, router_, replicas_};
+  ViewQueue views_{context_};
   QueryServer queries_;
   Formation formation_;
   Admission admission_;

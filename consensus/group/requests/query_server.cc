@@ -5,11 +5,11 @@
 
 namespace kraken::group {
 
-std::optional<std::string> QueryServer::run(ShardId shard, std::string_view query, std::uint32_t read_epoch) const {
+std::optional<std::string> QueryServer::run(ShardId shard, std::string_view query, const ReadView& view,
+                                            std::uint32_t read_epoch) const {
   if (read_epoch == 0) return std::nullopt;
-  const std::shared_ptr<const kv::View> view = context_.applier.view();
-  const CheckedView rows(*view);
-  std::string result = context_.applier.machine().query(shard, query, rows, context_.applier.now(shard));
+  const CheckedView rows(*view.rows);
+  std::string result = context_.applier.machine().query(shard, query, rows, view.now);
   if (!rows.whole()) {
     context_.post(corrupt_);
     // A single node has nobody to ask, and its result reports the error.
@@ -26,7 +26,7 @@ void QueryServer::serve(const Origin& origin, const Replica& replica, Request re
     header.u64(raft::raw(context_.applier.applied(shard))).i64(replicas_.staleness(replica).count());
   auto compute = [this, shard, epoch = replicas_.read_epoch(shard), prefix = std::move(header).take(),
                   query = std::move(request.body)]() -> Reply {
-    auto result = run(shard, query, epoch);
+    auto result = run(shard, query, views_.make(shard), epoch);
     if (!result) return {.outcome = Reply::Outcome::kNotReplica};
     return {.outcome = Reply::Outcome::kDone, .result = prefix + std::move(*result)};
   };

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "consensus/group/requests/shard_client.h"
+#include "consensus/group/requests/view_queue.h"
 
 namespace kraken::group {
 
@@ -15,16 +16,18 @@ class QueryServer {
  public:
   /// `corrupt` runs on the loop after a query has met an unreadable row.
   QueryServer(Context& context, const Topology& topology, Router& router, const ReplicaSet& replicas,
-              ShardClient& client, std::function<void()> corrupt)
+              ShardClient& client, const ViewQueue& views, std::function<void()> corrupt)
       : context_(context),
         topology_(topology),
         router_(router),
         replicas_(replicas),
         client_(client),
+        views_(views),
         corrupt_(std::move(corrupt)) {}
 
-  /// Nothing if another replica must answer: a row is unreadable, or `read_epoch` has ended. Any thread; may block.
-  std::optional<std::string> run(ShardId shard, std::string_view query, std::uint32_t read_epoch) const;
+  /// Nothing if another replica must answer: a row is unreadable, or `read_epoch` has ended. Any thread.
+  std::optional<std::string> run(ShardId shard, std::string_view query, const ReadView& view,
+                                 std::uint32_t read_epoch) const;
   void serve(const Origin& origin, const Replica& replica, Request request);
 
  private:
@@ -33,6 +36,7 @@ class QueryServer {
   Router& router_;
   const ReplicaSet& replicas_;
   ShardClient& client_;
+  const ViewQueue& views_;
   const std::function<void()> corrupt_;
 };
 

@@ -82,7 +82,7 @@ void Applier::restore(ShardId shard, std::move_only_function<void()> done) {
     State& published = states_[shard.value()];
     {
       const std::scoped_lock lock(view_mutex_);
-      view_.reset();
+      set_view(nullptr);
       published.term = state->term;
       published.now.store(state->now.count(), std::memory_order_release);
       published.index.store(raw(state->index), std::memory_order_release);
@@ -103,9 +103,19 @@ std::shared_ptr<const kv::View> Applier::view() const {
   const std::scoped_lock lock(view_mutex_);
   if (!view_) {
     flush_locked();
-    view_ = std::make_shared<kv::CachedSnapshot>(store_.snapshot());
+    set_view(std::make_shared<kv::CachedSnapshot>(store_.snapshot()));
   }
   return view_;
+}
+
+std::shared_ptr<const kv::View> Applier::ready_view() const {
+  const std::scoped_lock lock(ready_mutex_);
+  return view_;
+}
+
+void Applier::set_view(std::shared_ptr<const kv::View> view) const {
+  const std::scoped_lock lock(ready_mutex_);
+  view_.swap(view);  // the old one is released after the lock
 }
 
 void Applier::flush() const {
@@ -229,10 +239,7 @@ void Applier::finish(Turn& turn) {
   if (rows_.bytes() == 0) waiting_since_ = now;
   if (const auto written = rows_.write(turn.rows.take_batch()); !written) die("writing the applied state", written.error());
   const bool full = rows_.bytes() >= kWaitingBytes || now - waiting_since_ >= kWaitsAtMost;
-  {
-    const std::scoped_lock lock(view_mutex_);
-    view_.reset();
-  }
+  renew_view();
   keep_digests(turn);
   journal_.trim(store_.damaged() ? kRepairJournalBytes : kJournalBytes);
   for (const auto& [shard, at] : progress) {

@@ -75,11 +75,14 @@ class Applier {
   raft::Index stored(ShardId shard) const { return raft::Index{states_[shard.value()].stored.load(std::memory_order_acquire)}; }
   Duration now(ShardId shard) const { return Duration(states_[shard.value()].now.load(std::memory_order_acquire)); }
   /// One moment of the store that has at least everything that applied() has shown; shared until the next turn.
+  /// May wait for a sync of the log, so never call it on an event loop.
   std::shared_ptr<const kv::View> view() const;
+  /// As view(), but null instead of waiting.
+  std::shared_ptr<const kv::View> ready_view() const;
   /// The next view is a new one: older ones cannot be read any more (kv::Store::drop_table).
   void renew_view() {
     const std::scoped_lock lock(view_mutex_);
-    view_.reset();
+    set_view(nullptr);
   }
   /// The store has everything that applied() has shown.
   void flush() const;
@@ -125,6 +128,8 @@ class Applier {
   void apply(Job& job, Turn& turn);
   void finish(Turn& turn);
   void flush_locked() const;
+  /// REQUIRES: view_mutex_ is held.
+  void set_view(std::shared_ptr<const kv::View> view) const;
   void keep_digests(const Turn& turn);
   [[noreturn]] static void die(const std::string& what, const Error& error);
 
@@ -143,8 +148,9 @@ class Applier {
   mutable std::mutex digests_mutex_;  // guards digests_
   std::vector<Digests> digests_;
 
-  mutable std::mutex view_mutex_;  // guards view_, and orders flushes
-  mutable std::shared_ptr<const kv::View> view_;
+  mutable std::mutex view_mutex_;   // orders flushes and changes of view_
+  mutable std::mutex ready_mutex_;  // never held during I/O
+  mutable std::shared_ptr<const kv::View> view_;  // written under both mutexes, read under either
 };
 
 }  // namespace kraken::group

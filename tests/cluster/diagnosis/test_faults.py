@@ -265,9 +265,11 @@ def test_a_slow_disk(site: Site, tools: Tools) -> None:
         site.run("health")
         return node.metric("kraken_problems", code="slow_disk") == 1
 
-    wait_for(write_and_look, 60, "the disk is found slow", interval=1)
-    assert sole_problem(site, "slow_disk", r"a sync takes 1\.\d s; this node now leads")["subject"] == "origin1"
-    control.unlink()
+    try:
+        wait_for(write_and_look, 60, "the disk is found slow", interval=1)
+        assert sole_problem(site, "slow_disk", r"a sync takes 1\.\d s; this node now leads")["subject"] == "origin1"
+    finally:
+        control.unlink()  # the next tests use the same node
 
 
 def test_a_wrong_clock(site: Site, tools: Tools) -> None:

@@ -247,6 +247,20 @@ TEST(DiskStall, WhereAllDisksStallEachNodeKeepsWhatItLeads) {
   EXPECT_TRUE(kept);
 }
 
+TEST(DiskStall, AReadThatWaitsForTheDiskTimesOutAndBlocksNoLoop) {
+  Stalling stalling({}, 1);
+  Cluster& cluster = *stalling.cluster;
+  stalling.stores[0]->stall(kv::Family::kTag);
+  ASSERT_TRUE(cluster.propose(0, kShard, "put a 1"));
+  auto patient = std::async(std::launch::async, [&] { return cluster.query(0, kShard, "get a"); });
+  for (int read = 0; read < 4; ++read) {  // on each of the clients' loops
+    const auto late = cluster.query(0, kShard, "get a", Read::kLocal, 10ms);
+    EXPECT_EQ(late ? *late : late.error().detail, "timed out waiting for the metadata disk");
+  }
+  stalling.stores[0]->stall(false);
+  EXPECT_EQ(patient.get().value(), "1");
+}
+
 TEST(DiskStall, AnIdleWriterLetsBeatsThrough) {
   Timings timings;
   timings.disk_stall = 1ms;  // less than the pauses between syncs

@@ -1,9 +1,11 @@
 #pragma once
 // A store whose synced writes can be held up, as by a disk that hangs: put between a node and its own store.
 
+#include <algorithm>
 #include <condition_variable>
 #include <memory>
 #include <mutex>
+#include <optional>
 
 #include "storage/kv/store.h"
 
@@ -17,7 +19,14 @@ class StallStore final : public kv::Store {
   void stall(bool on) {
     const std::scoped_lock lock(mutex_);
     stalled_ = on;
-    if (!on) wake_.notify_all();
+    if (on) return;
+    stalled_family_.reset();
+    wake_.notify_all();
+  }
+  /// Until stall(false), writes to this family wait even if they are not synced, as they do behind RocksDB's sync.
+  void stall(kv::Family family) {
+    const std::scoped_lock lock(mutex_);
+    stalled_family_ = family;
   }
   /// A synced write has come and waits.
   bool waiting() const {
@@ -26,12 +35,15 @@ class StallStore final : public kv::Store {
   }
 
   Result<> write(const kv::Batch& batch, kv::Durability durability) override {
+    std::unique_lock lock(mutex_);
+    const auto is_stalled = [this](const kv::Batch::Operation& one) { return one.family == stalled_family_; };
+    wake_.wait(lock, [&] { return std::ranges::none_of(batch.operations(), is_stalled); });
     if (durability == kv::Durability::kSynced) {
-      std::unique_lock lock(mutex_);
       ++waiting_;
       wake_.wait(lock, [this] { return !stalled_; });
       --waiting_;
     }
+    lock.unlock();
     return inner_->write(batch, durability);
   }
   Result<std::optional<std::string>> get(kv::Family family, std::string_view key) const override { return inner_->get(family, key); }
@@ -48,6 +60,7 @@ class StallStore final : public kv::Store {
   mutable std::mutex mutex_;  // guards the rest
   std::condition_variable wake_;
   bool stalled_ = false;
+  std::optional<kv::Family> stalled_family_;
   int waiting_ = 0;
 };
 
