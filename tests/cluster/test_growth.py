@@ -53,7 +53,7 @@ def test_cached_images_expire_unless_pinned_or_pulled(kraken):
                 report = pool.submit(run, site, "retention", "run", "--yes")
                 wait_for(lambda: pull(node, "upstream/app", digests["used"]) or report.done(), 60, "retention ends", 0.5)
             assert set(re.findall(r"@(sha256:\w+), cached", report.result())) <= {digests["old"]}
-            return admin(site, "/catalog/size/upstream/app")["manifests"] == 2
+            return admin(site, "/catalog/size/upstream/app").get("manifests") == 2  # absent until a new cluster has counted
 
         wait_for(has_expired, 60, "an image expires", 1)
         assert "was not cached" in run(site, "cache", "drop", f"upstream/app@{digests['old']}")

@@ -175,6 +175,7 @@ def test_newest_tags_untagged_images_and_size(site, browser):
     assert [one["digest"] for one in paged("untagged", "limit=1", "images")] == untagged
     size = sum(STEPS.values()) + 2 + 3 + 4 + sum(one["size"] for one in (replaced, current, pinned, signature))
     counts = {"manifests": 4, "imported_manifests": 0, "pushed_bytes": size}
+    wait_for(lambda: "manifests" in get(site, f"/catalog/size/{repository.name}").json(), 30, "the new cluster has counted")
     assert get(site, f"/catalog/size/{repository.name}").json() == {"repository": repository.name, "bytes": size, "complete": True} | counts
 
     browser.open("repositories")
