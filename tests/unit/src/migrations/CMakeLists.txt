@@ -1,0 +1,4 @@
+kraken_unit_test(unit_src_migrations
+  SOURCES replay_test.cc
+  DEPS kraken_src_metadata_state kraken_consensus_group kraken_storage_kv_memory kraken_storage_kv_rocksdb)
+set_tests_properties(unit_src_migrations PROPERTIES WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
