@@ -181,9 +181,9 @@ Result<AppliedState> decode_applied(std::string_view bytes) {
   Reader in(bytes);
   const std::uint8_t version = in.u8();
   AppliedState state{.index = raft::Index{in.u64()}, .term = raft::Term{in.u64()}, .now = Duration(in.i64()), .digest = {}};
-  if (version > kAppliedVersion)
+  if (in.ok() && version != kAppliedVersion)
     return fail(Code::kUnsupported, "applied state: unsupported version {} (this binary uses {})", version, kAppliedVersion);
-  if (version == kAppliedVersion) state.digest = {.high = in.u64(), .low = in.u64()};  // version 1 had none
+  state.digest = {.high = in.u64(), .low = in.u64()};
   KR_CHECK(in.finish("applied state"));
   return state;
 }

@@ -16,8 +16,6 @@ void DigestStep::Free::operator()(XXH3_state_s* state) const { XXH3_freeState(st
 DigestStep::DigestStep() : state_(XXH3_createState()) {}
 
 void DigestStep::begin(const StateDigest& before, raft::Index index, raft::Term term) {
-  known_ = before.known();
-  if (!known_) return;
   XXH3_128bits_reset(state_.get());
   Writer head(32);
   head.u64(before.high).u64(before.low).u64(raft::raw(index)).u64(raft::raw(term));
@@ -25,7 +23,7 @@ void DigestStep::begin(const StateDigest& before, raft::Index index, raft::Term 
 }
 
 void DigestStep::wrote(kv::Batch::Kind kind, kv::Family family, std::string_view key, std::string_view value) {
-  if (!known_ || family == kv::Family::kPeer) return;
+  if (family == kv::Family::kPeer) return;
   Writer head;
   head.u8(static_cast<std::uint8_t>(kind)).u8(static_cast<std::uint8_t>(family));
   head.u32(static_cast<std::uint32_t>(key.size())).u32(static_cast<std::uint32_t>(value.size()));
@@ -35,7 +33,6 @@ void DigestStep::wrote(kv::Batch::Kind kind, kv::Family family, std::string_view
 }
 
 StateDigest DigestStep::end(Duration now) {
-  if (!known_) return {};
   Writer tail;
   tail.i64(now.count());
   XXH3_128bits_update(state_.get(), tail.str().data(), tail.size());

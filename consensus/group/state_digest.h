@@ -24,8 +24,6 @@ namespace kraken::group {
 
 struct StateDigest {
   std::uint64_t high = 0, low = 0;
-  /// All zero: of rows that were written before there were digests; never compared.
-  bool known() const { return high != 0 || low != 0; }
   std::string hex() const;
   /// Of a shard without entries.
   static StateDigest first() { return {0x6b72616b656e2073, 0x7461746520303031}; }
@@ -38,7 +36,7 @@ class DigestStep final : public kv::Overlay::Watch {
   DigestStep();
   void begin(const StateDigest& before, raft::Index index, raft::Term term);
   void wrote(kv::Batch::Kind kind, kv::Family family, std::string_view key, std::string_view value) override;
-  /// Unknown if `before` was. `now`: the shard's time after the entry.
+  /// `now`: the shard's time after the entry.
   StateDigest end(Duration now);
 
  private:
@@ -46,7 +44,6 @@ class DigestStep final : public kv::Overlay::Watch {
     void operator()(XXH3_state_s* state) const;
   };
   std::unique_ptr<XXH3_state_s, Free> state_;
-  bool known_ = false;
 };
 
 /// What one replica knows of how the others' digests compare with its own.

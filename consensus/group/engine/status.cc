@@ -53,7 +53,7 @@ ShardStatus StatusReporter::shard(ShardId shard) const {
   status.fenced = replica->fenced;
   const auto [digest_index, digest] = context_.applier.digest(shard);
   status.digest_index = raft::raw(digest_index);
-  if (digest.known()) status.digest = digest.hex();
+  status.digest = digest.hex();
   status.now = context_.applier.now(shard);
   status.leader_heard = replicas_.staleness(*replica);
   return status;

@@ -22,7 +22,6 @@ void Divergence::send_digests() {
   std::vector<Writer> payloads(peers_.size());
   for (Replica* replica : replicas_.all()) {
     const auto [index, digest] = context_.applier.digest(replica->shard);
-    if (!digest.known()) continue;
     for (const raft::ReplicaId id : raft::members(replica->core.conf()))
       if (const auto peer = topology_.peer_of(id))
         payloads[*peer].u16(replica->shard.value()).u64(raft::raw(index)).u64(digest.high).u64(digest.low);
@@ -40,7 +39,7 @@ Result<> Divergence::on_digests(std::size_t peer, std::string_view payload) {
   for (Reader in(payload); !in.empty();) {
     Replica* replica = replicas_.find(ShardId{in.u16()});
     const Sample sample{.index = raft::Index{in.u64()}, .digest = {.high = in.u64(), .low = in.u64()}};
-    if (!replica || !sample.digest.known()) continue;
+    if (!replica) continue;
     for (const raft::ReplicaId id : raft::members(replica->core.conf()))
       if (topology_.peer_of(id) == peer) shards_[replica->shard.value()].received[id] = sample;
     compare(*replica);

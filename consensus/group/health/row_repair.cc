@@ -12,7 +12,6 @@
 namespace kraken::group {
 namespace {
 
-constexpr std::uint32_t kRowsVersion = 2;  // introduced Request::Kind::kRows and kShard
 constexpr Duration kPollInterval = std::chrono::milliseconds(20);
 constexpr Duration kCommitTimeout = std::chrono::seconds(10);
 constexpr Backoff kRoundBackoff{std::chrono::milliseconds(250), std::chrono::seconds(5)};
@@ -58,12 +57,6 @@ void RowRepair::check() {
   copy_shard();
 }
 
-std::vector<std::size_t> RowRepair::donors(const Replica& replica) const {
-  std::vector<std::size_t> found = replicas_.connected_peers(replica);
-  std::erase_if(found, [this](std::size_t peer) { return peers_[peer].version < kRowsVersion; });
-  return found;
-}
-
 Replica* RowRepair::stopped_replica(ShardId shard) const {
   Replica* replica = replicas_.find(shard);
   return replica && fences_.has(*replica, Fences::kUnreadable) ? replica : nullptr;
@@ -73,7 +66,7 @@ void RowRepair::copy_shard() {
   if (round_->shards.empty()) return find_gap();
   const ShardId shard = round_->shards.back();
   const Replica* replica = stopped_replica(shard);
-  const auto candidates = replica ? donors(*replica) : std::vector<std::size_t>();
+  const auto candidates = replica ? replicas_.connected_peers(*replica) : std::vector<std::size_t>();
   if (candidates.empty()) return copy_ended(std::unexpected(no_donor(shard)));
   const std::size_t peer = candidates[round_->attempt % candidates.size()];
   router_.call(peer, {.kind = Request::Kind::kShard, .shard = shard, .stamp = {}, .body = {}}, kReplyTimeout,
@@ -114,7 +107,7 @@ void RowRepair::copy_ended(const Result<>& result) {
   if (result) {
     counters().rows_taken.add();
   } else if (const Replica* replica = stopped_replica(shard)) {
-    if (++round_->attempt < donors(*replica).size()) return copy_shard();
+    if (++round_->attempt < replicas_.connected_peers(*replica).size()) return copy_shard();
     round_->failed = true;
     log::error("raft.rows_not_taken",
                "shard={} error=\"{}\" The restore will be retried; if the error persists and other nodes serve the "
@@ -145,7 +138,7 @@ void RowRepair::fetch_piece() {
   const RowRange& range = round_->missing.back();
   const Replica* replica = replicas_.find(range.shard);
   if (!replica || raft::raw(replica->applied) == 0) return add_piece({.until = range.to, .rows = {}});
-  const auto candidates = donors(*replica);
+  const auto candidates = replicas_.connected_peers(*replica);
   if (candidates.empty()) return gap_failed(no_donor(range.shard));
   const Request request{.kind = Request::Kind::kRows, .shard = range.shard, .stamp = {}, .body = encode(range)};
   router_.call(candidates[round_->attempt % candidates.size()], request, kReplyTimeout,

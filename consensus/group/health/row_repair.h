@@ -49,7 +49,6 @@ class RowRepair {
     bool failed = false, mended = false;
   };
 
-  std::vector<std::size_t> donors(const Replica& replica) const;
   Replica* stopped_replica(ShardId shard) const;
   void copy_shard();
   void install_copy(const raft::SnapMeta& meta, CatchUp::Import rows, MonotonicTime deadline);

@@ -26,7 +26,7 @@ Router::Router(Context& context, Peers& peers, const Topology& topology, const C
 std::size_t Router::relay_for(std::size_t peer) const {
   if (peer == peers_.self() || peers_.connected(peer) || topology_.member_of(peer) == 0) return kNobody;
   const auto third = peers_.find(connectivity_.links().way(context_.options.label, peers_[peer].label));
-  return third && peers_.connected(*third) && peers_[*third].version >= kPassesOnSince ? *third : kNobody;
+  return third && peers_.connected(*third) ? *third : kNobody;
 }
 
 void Router::send(std::size_t peer, Request request, PendingPtr waiter) {

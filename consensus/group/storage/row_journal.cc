@@ -73,7 +73,7 @@ void RowJournal::replay(std::string_view changes, const RowRange& range, Rows& r
 }
 
 bool RowJournal::roll_forward(const RowRange& range, RangeRows& rows, const AppliedState& target) const {
-  if (!target.digest.known() || rows.index > target.index) return false;
+  if (rows.index > target.index) return false;
   Rows result(rows.rows.begin(), rows.rows.end());
   StateDigest digest = rows.digest;
   // Following the digests skips entries that were applied twice, and stops at a snapshot or a divergence.

@@ -12,9 +12,8 @@ namespace {
 
 using kv::Family;
 
-constexpr std::uint8_t kVersion = 2;  // 1 had no slots
+constexpr std::uint8_t kVersion = 2;
 constexpr char kSessions = '\1';
-constexpr char kResults = '\2';
 constexpr char kSlots = '\3';
 
 std::string session_key(ShardId shard, const Incarnation& incarnation) {
@@ -22,12 +21,6 @@ std::string session_key(ShardId shard, const Incarnation& incarnation) {
   key += kSessions;
   key += incarnation.view();
   return key;
-}
-
-std::string result_key(ShardId shard, const Incarnation& incarnation, std::uint64_t sequence) {
-  Writer out;
-  out.u16(shard.value()).u8(static_cast<std::uint8_t>(kResults)).raw(incarnation.view()).u64(sequence);
-  return std::move(out).take();
 }
 
 std::string slots_prefix(ShardId shard, const Incarnation& incarnation) {
@@ -77,28 +70,11 @@ Result<> Sessions::load(ShardId id, const kv::View& rows) {
     session.used = Duration(in.i64());
     read = in.finish("session");
     if (read) read = at.finish("session key");
-    if (read && (version < 1 || version > kVersion)) read = fail(Code::kUnsupported, "session: unsupported version {} (this binary uses {})", version, kVersion);
+    if (read && version != kVersion) read = fail(Code::kUnsupported, "session: unsupported version {} (this binary uses {})", version, kVersion);
     if (read) shard.emplace(Incarnation::from(incarnation), std::move(session));
     return read.has_value();
   }));
   KR_CHECK(std::move(read));
-  const std::string results = kv::shard_prefix(id) + kResults;
-  Result<> placed;
-  KR_CHECK(rows.scan(Family::kSession, results, kv::after_prefix(results), false, [&](std::string_view key, std::string_view value) {
-    Reader at(key.substr(results.size()));
-    const std::string_view incarnation = at.raw(16);
-    const std::uint64_t sequence = at.u64();
-    placed = at.finish("session result key");
-    if (!placed) return false;
-    const auto session = shard.find(Incarnation::from(incarnation));
-    if (session == shard.end()) {
-      placed = fail(Code::kCorrupt, "shard {}: found a result for an unknown session", id.value());
-      return false;
-    }
-    session->second.results.emplace(sequence, Session::Kept{.result = std::string(value), .old_row = true});
-    return true;
-  }));
-  KR_CHECK(std::move(placed));
   KR_CHECK(load_slots(id, rows, shard));
   shards_.insert_or_assign(id, std::move(shard));
   return {};
@@ -129,10 +105,8 @@ Result<> Sessions::load_slots(ShardId id, const kv::View& rows, Shard& sessions)
   }));
   KR_CHECK(std::move(read));
   for (auto& [incarnation, session] : sessions) {
-    // An old row below low cannot be: it goes with the entry that forgets it.
     session.results.erase(session.results.begin(), session.results.lower_bound(session.low));
-    for (const auto& [sequence, kept] : session.results)
-      if (!kept.old_row) session.set_taken(kept.slot, true);
+    for (const auto& [sequence, kept] : session.results) session.set_taken(kept.slot, true);
   }
   return {};
 }
@@ -153,11 +127,7 @@ Sessions::Check Sessions::check(const ApplyContext& context, const Envelope& env
     session.low = stamp.low;
     auto result = session.results.begin();
     while (result != session.results.end() && result->first < session.low + (mutant(Mutant::kSessionForgetsLow) ? 1 : 0)) {
-      if (result->second.old_row) {
-        rows.erase(Family::kSession, result_key(context.shard, stamp.incarnation, result->first));
-      } else {
-        session.set_taken(result->second.slot, false);
-      }
+      session.set_taken(result->second.slot, false);
       result = session.results.erase(result);
     }
   }
@@ -217,8 +187,6 @@ void Sessions::evict(const ApplyContext& context, Shard& shard, kv::Overlay& row
 }
 
 void Sessions::drop(ShardId id, Shard& shard, Shard::iterator session, kv::Overlay& rows) {
-  for (const auto& [sequence, kept] : session->second.results)
-    if (kept.old_row) rows.erase(Family::kSession, result_key(id, session->first, sequence));
   const std::string slots = slots_prefix(id, session->first);
   rows.erase_range(Family::kSession, slots, kv::after_prefix(slots));
   rows.erase(Family::kSession, session_key(id, session->first));

@@ -3,7 +3,6 @@
 //
 //   [shard][01][incarnation]        -> boot epoch, session, low, time of last use
 //   [shard][03][incarnation][slot]  -> sequence, low, result
-//   [shard][02][incarnation][seq]   -> result, of releases without slots: read, and removed once it is forgotten
 // A result takes the lowest slot whose own is forgotten: rows are written over, not removed, and there are as many as proposals
 // of a node were ever under way at once. The row brings the session's low along, so an entry costs one row here. What lies below low
 // is forgotten, whether or not its row is still there.
@@ -51,7 +50,6 @@ class Sessions {
     struct Kept {
       std::string result;
       std::uint16_t slot = 0;
-      bool old_row = false;  // [02], not a slot
     };
     std::map<std::uint64_t, Kept> results;
     std::vector<std::uint64_t> taken;  // slots: a bit each

@@ -25,7 +25,7 @@ struct Request {
     kQueryStale = 6,    // the same; the result begins with index u64 and age i64 (ns; the largest: unknown)
     kDestroy = 7,       // body: replica u64, least sequence that may come u64. The replica is removed by a committed configuration
     kAmIGone = 8,       // body: replica u64, conf index u64 of what it knows. Done with body (least sequence that may come u64) if it is
-    kRows = 9,          // rows of the replica, for one whose disk lost them (row_range.h). Only to nodes that know version 2
+    kRows = 9,          // rows of the replica, for one whose disk lost them (row_range.h)
     kShard = 11,        // the same of all its rows. The result is an encoded SnapMeta (log_store.h) that names a snapshot, to be fetched
   };
   Kind kind{};
@@ -55,9 +55,6 @@ struct Reply {
   std::uint64_t index = 0;  // of kReadIndex
   std::string result{};
 };
-
-/// A request with `to` goes only to nodes that know this version (PeerInfo::version).
-inline constexpr std::uint32_t kPassesOnSince = 2;
 
 /// Appends; a payload is any number of them.
 void encode_request(const Request& request, std::string& out);

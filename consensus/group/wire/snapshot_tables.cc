@@ -103,7 +103,7 @@ Result<SnapshotManifest> export_tables(const kv::View& view, ShardId shard, cons
                                        std::size_t file_bytes, const TableSink& sink) {
   KR_TRY(const AppliedState applied, load_applied(view, shard));
   SnapshotManifest manifest{
-      .shard = shard, .meta = meta, .state_digest = applied.digest.known() ? applied.digest.hex() : "", .files = {}};
+      .shard = shard, .meta = meta, .state_digest = applied.digest.hex(), .files = {}};
   TableWriter writer(sink, file_bytes, manifest);
   Result<> written;
   KR_CHECK(kv::export_shard(view, shard, [&](kv::Family family, std::string_view key, std::string_view value) {

@@ -200,7 +200,7 @@ std::optional<Described> describe_session(std::string_view key, std::string_view
   if (!applied) return Described{fmt::format("session shard={} applied", shard.value()), applied.error().detail};
   return Described{fmt::format("session shard={} applied", shard.value()),
                    fmt::format("index={} term={} time={:.3f}s digest={}", raw(applied->index), raw(applied->term),
-                               std::chrono::duration<double>(applied->now).count(), applied->digest.known() ? applied->digest.hex() : "unknown")};
+                               std::chrono::duration<double>(applied->now).count(), applied->digest.hex())};
 }
 
 Result<std::string> node_incarnation(const kv::View& view) {

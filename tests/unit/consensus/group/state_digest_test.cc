@@ -76,12 +76,6 @@ TEST(StateDigest, SoftRowsAreLeftOut) {
   EXPECT_EQ(with.at, without.at);
 }
 
-TEST(StateDigest, WhatBeganUnknownStaysSo) {
-  Chain chain;
-  chain.at = {};
-  EXPECT_FALSE(chain.entry(1, [](kv::Overlay& rows) { rows.put(Family::kTag, "key", "value"); }).known());
-}
-
 // ---- who is fenced
 
 constexpr StateDigest kOurs{1, 1}, kTheirs{2, 2};
