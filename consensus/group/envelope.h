@@ -40,7 +40,7 @@ struct Envelope {
   enum class Kind : std::uint8_t {
     kCommand = 1,
     kOpenSession = 2,  // the stamp's session, sequence and low are 0, the command is empty
-    kLaterCommand = 3,  // a command that version 1 does not know: it would skip that, but an envelope of this kind ends it
+    kLaterCommand = 3,  // a RaiseVersion: a binary that would skip it as an unknown command ends at this kind
   };
   Kind kind = Kind::kCommand;
   Duration advance{};  // replicated time that passed on the leader since its last entry; never negative

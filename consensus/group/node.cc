@@ -154,18 +154,17 @@ net::Task<void> Node::replace(std::string label) {
   co_return Result<>{};
 }
 
-net::Task<std::uint32_t> Node::finish_rollout() {
+net::Task<void> Node::raise_version(std::uint32_t wanted) {
   Engine& engine = impl_->engine;
   std::optional<Result<RaiseVersion>> command;
   std::uint32_t in_force = 0;
   const auto look = [&] {
-    command = engine.ring_changes().raise_version();
+    command = engine.ring_changes().raise_version(wanted);
     in_force = engine.topology().cluster_version();
   };
   if (!impl_->runtime.on_loop(look)) co_return stopping();
   if (!*command) co_return std::unexpected(command->error());
-  const std::uint32_t wanted = (*command)->version;
-  if (in_force >= wanted) co_return in_force;
+  if (in_force >= wanted) co_return Result<>{};
   KR_CO_TRY(const std::string result, co_await propose(kSystemShard, encode(SystemCommand(**command)), std::chrono::seconds(20)));
   const auto outcome = static_cast<SystemOutcome>(result.empty() ? 1 : result[0]);
   if (outcome != SystemOutcome::kDone) co_return fail(Code::kConflict, "the cluster version remains {}: {}; try again", in_force, to_string(outcome));
@@ -174,7 +173,7 @@ net::Task<std::uint32_t> Node::finish_rollout() {
     KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(10)));
     if (!impl_->runtime.on_loop(look)) break;
   }
-  co_return wanted;
+  co_return Result<>{};
 }
 
 void Node::transfer(ShardId shard, std::string label) {

@@ -141,7 +141,7 @@ ShardId shard_of(std::uint16_t prefix, std::uint16_t shards);
 /// Where an upgrade stands, as this node sees it (docs/operations/upgrade.md).
 struct Rollout {
   std::uint32_t version = 1;            // in force
-  std::uint32_t next = 1;               // what this node's binary knows
+  std::uint32_t next = 1;               // kPreviousVersion until that is in force, then what this node's binary knows
   std::vector<std::string> waits_for;   // what speaks against putting `next` into force, by node
 };
 
@@ -225,9 +225,9 @@ class Node {
   /// Makes the data folder that knocks as `label` the ring's, in place of the one that is gone (consensus §1.7). Refused in a
   /// sentence: kNotFound (no such label, or nobody knocks), kConflict (the old one is heard), and as propose fails.
   net::Task<void> replace(std::string label);
-  /// Puts the newest version into force that this binary knows, and gives its number; then no node can go back to an older binary.
-  /// kConflict, with names, until every node of the ring knows it and is heard by this one.
-  net::Task<std::uint32_t> finish_rollout();
+  /// Puts the version into force, unless it or a later one is; then no node can go back to a binary that lacks it.
+  /// kConflict, with names, until every node of the ring knows it and is heard by this one. REQUIRES: wanted <= kKnownVersion.
+  net::Task<void> raise_version(std::uint32_t wanted);
   /// Replaces NodeOptions::members, as a restart would. kConflict before the cluster has formed.
   Result<> set_hashstate(std::vector<Member> members);
   /// For 30 s the next hashstate is adopted without waiting for it to be stable, for the ring before to be settled or for

@@ -15,8 +15,8 @@ namespace kraken::group {
 namespace {
 
 constexpr std::uint8_t kVersion = 1;     // of commands
-constexpr std::uint8_t kFirstState = 1;  // of the state while version 1 is in force
-constexpr std::uint8_t kLaterState = 2;  // and afterwards, with the same fields
+constexpr std::uint8_t kFirstState = 1;  // of a state at kFirstVersion
+constexpr std::uint8_t kLaterState = 2;  // of any other, with the same fields
 constexpr std::size_t kTextMax = 255;
 
 enum class Tag : std::uint8_t { kAdoptRing = 1, kReplace = 2, kSatisfied = 3, kRaiseVersion = 4 };

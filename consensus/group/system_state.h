@@ -21,10 +21,12 @@
 
 namespace kraken::group {
 
-/// What a binary knows of everything that nodes send each other and write to logs: 1 is what commit a5d13ac knows. It rises with each
-/// release that adds to it. docs/operations/upgrade.md says what came with which.
+/// A cluster version stands for everything that nodes send each other and write to logs. Each release has its own.
+inline constexpr std::uint32_t kKnownVersion = 7;
+/// The lowest version that a peer must support, and at which a cluster serves.
+inline constexpr std::uint32_t kPreviousVersion = kKnownVersion - 1;
+/// Of a stored state or a handshake that names none, and of a node that has not joined.
 inline constexpr std::uint32_t kFirstVersion = 1;
-inline constexpr std::uint32_t kKnownVersion = 6;
 
 inline constexpr std::size_t kNodesMax = 1'024;      // of a ring
 inline constexpr std::size_t kDeadRowsMax = 1'024;   // dead nodes that are remembered; their numbers are never given again anyway
@@ -61,7 +63,7 @@ struct Satisfied {
   std::uint64_t epoch = 0;
   ShardId shard;
 };
-/// Puts a version into force, if the ring is still that of `epoch`, of which every node knows it. Version 1 does not know this command.
+/// Puts a version into force, if the ring is still that of `epoch`, of which every node knows it.
 struct RaiseVersion {
   std::uint64_t epoch = 0;
   std::uint32_t version = 0;
@@ -82,7 +84,7 @@ std::string_view to_string(SystemOutcome outcome);
 std::string encode(const SystemCommand& command);
 /// Total: kCorrupt, or kUnsupported for a version of the future.
 Result<SystemCommand> decode_system_command(std::string_view bytes);
-/// Whether it is a RaiseVersion, which may lie in the log of a node that goes back to version 1 in that very moment.
+/// Whether it is a RaiseVersion, which has an envelope of its own kind.
 bool raises_version(std::string_view command);
 /// The first byte of every system command; what begins otherwise goes to the user's state machine.
 inline constexpr char kSystemMark = '\xf5';
@@ -122,7 +124,7 @@ struct SystemState {
 SystemState found_cluster(const Incarnation& cluster_id, const Incarnation& founder, std::uint16_t shards, std::uint16_t replicas,
                           std::vector<AdoptRing::Node> nodes);
 
-/// In a form that the older binaries can read as long as they may run; afterwards they refuse it, and with it the folder.
+/// A binary that does not know the state's version refuses these bytes, and with them the folder.
 std::string encode(const SystemState& state);
 /// kCorrupt if it makes no sense; kUnsupported, in a sentence for the operator, if the cluster's version is not known here.
 Result<SystemState> decode_system_state(std::string_view bytes);

@@ -41,8 +41,6 @@ Result<> BackgroundJobs::open() {
   leftovers = std::make_unique<tasks::Leftovers>(*metadata_.client, external_.backends.get(), config_.gc.history);
   retention =
       std::make_unique<tasks::Retention>(std::move(rules), *metadata_.client, cache_expiry.get(), &metadata_.settings);
-  upgrade_walk = std::make_unique<tasks::UpgradeWalk>(tasks::UpgradeWalk::Options{}, *metadata_.client,
-                                                      storage_.manifest_reader(), *runtime_.jobs_loop);
   executor = std::make_unique<tasks::Executor>(
       tasks::Options{.collects = !config_.gc.disabled,
                      .on_failure = std::bind_front(&BackgroundJobs::task_failed, this)},
@@ -88,7 +86,8 @@ Result<> BackgroundJobs::open() {
 
 void BackgroundJobs::add_schedules() {
   const auto why_paused = [this]() -> std::string {
-    return metadata_.client->pauses().deletion ? "a backup or restore is in progress" : retention->why_off();
+    const std::string_view paused = metadata_.client->pauses().deletion;
+    return paused.empty() ? retention->why_off() : std::string(paused);
   };
   scheduler->add({.kind = "retention",
                   .first = tasks::Retention::kReviewTime,
@@ -102,8 +101,7 @@ void BackgroundJobs::add_schedules() {
   scheduler->add({.kind = "tag-history", .first = history, .interval = history, .job = expire});
   const auto why_no_cleanup = [this]() -> std::string {
     const metadata::Client& client = *metadata_.client;
-    if (!client.has_upkeep()) return "it requires cluster version 5";
-    const bool is_paused = config_.gc.disabled || client.pauses().deletion || client.references_lost();
+    const bool is_paused = config_.gc.disabled || !client.pauses().deletion.empty() || client.references_lost();
     return is_paused ? "garbage collection is paused" : "";
   };
   const Duration cleanup = std::clamp<Duration>(config_.gc.hold + config_.gc.grace, 1min, 24h);
@@ -127,9 +125,8 @@ void BackgroundJobs::add_schedules() {
 
 net::Task<void> BackgroundJobs::set_new_cluster_defaults() {
   while (metadata_.groups->ring()->epoch == 0) KR_CO_CHECK(co_await net::sleep_for(100ms));
-  while (metadata_.groups->ring()->epoch == 1 && metadata_.client->has_upkeep()) {
-    const auto recorded = co_await metadata_.client->settings().put(metadata::kHadTeams.of(), "");
-    if (const auto stored = co_await cache_expiry->set_default(); stored && recorded) break;
+  while (metadata_.groups->ring()->epoch == 1) {
+    if (co_await cache_expiry->set_default()) break;
     KR_CO_CHECK(co_await net::sleep_for(1s));
   }
   co_return Result<>();
@@ -216,7 +213,6 @@ void BackgroundJobs::start() {
   const auto start_all = [](const auto&... part) { ((part ? part->start() : void()), ...); };
   start_all(runner, scheduler, pull_notes, backup, notifier, pull_events, executor, repair, pins, scrubber,
             hash_scrubber, evictor);
-  upgrade_walk->start(*scheduler);
   if (metadata_.started_empty)
     scope_.emplace(runtime_.jobs_loop->executor()).spawn("node.defaults", set_new_cluster_defaults());
   metadata_.set_listener(this);
@@ -227,8 +223,7 @@ void BackgroundJobs::drain() { stop_all(backup, scheduler, runner, pull_notes); 
 void BackgroundJobs::stop() {
   metadata_.set_listener(nullptr);
   if (scope_) scope_->stop_and_wait();
-  stop_all(notifier, pull_events, upgrade_walk, missing_images, executor, pins, repair, scrubber, hash_scrubber,
-           evictor);
+  stop_all(notifier, pull_events, missing_images, executor, pins, repair, scrubber, hash_scrubber, evictor);
 }
 
 void BackgroundJobs::leadership(kv::ShardId shard, bool leads) {

@@ -18,7 +18,6 @@
 #include "src/tasks/purge.h"
 #include "src/tasks/repair.h"
 #include "src/tasks/retention.h"
-#include "src/tasks/upgrade_walk.h"
 #include "src/tasks/write_back.h"
 
 namespace kraken::node {
@@ -52,7 +51,6 @@ class BackgroundJobs final : private ShardListener {
   std::unique_ptr<tasks::CacheExpiry> cache_expiry;
   std::unique_ptr<tasks::Leftovers> leftovers;
   std::unique_ptr<tasks::Retention> retention;
-  std::unique_ptr<tasks::UpgradeWalk> upgrade_walk;
   std::unique_ptr<blobs::Scrubber> scrubber;
   std::unique_ptr<blobs::HashScrubber> hash_scrubber;
   std::unique_ptr<blobs::Evictor> evictor;  // null without backends or eviction

@@ -53,6 +53,7 @@ admin::Reason Health::why_not_ready() const {
         fmt::format(
             "the metadata in {} is gone. Restore the directory, or replace this node with `kraken repair replace {}`",
             config_.metadata.path, runtime_.label)};
+  if (std::string why = metadata_.why_not_upgraded(); !why.empty()) return {"upgrade", std::move(why)};
   std::string waits_for = metadata_.groups->not_ready();
   if (waits_for.empty()) {
     if (runtime_.gate && runtime_.gate->shared_state().empty())
@@ -82,6 +83,7 @@ std::string Health::not_serving() {
   std::string why = not_ready();
   if (why.empty()) was_serving_ = true;
   if (why.empty() || !is_listening() || (runtime_.gate && runtime_.gate->shared_state().empty())) return why;
+  if (!metadata_.why_not_upgraded().empty()) return why;
   const std::string shards = metadata_.groups->not_ready();
   const bool has_started = was_serving_ || (lacks_leader() && system_clock().monotonic() - opened_ > kStartMax);
   if (shards.empty() || !has_started || metadata_.groups->membership().standing != "member") return why;
@@ -187,6 +189,7 @@ admin::Condition Health::condition() const {
         !team.empty() && reason->code == admin::disk_full_code("blobs"))
       reason->text += ". " + team;
   out.notes = metadata_.teams->notes();
+  if (const std::string_view paused = metadata_.why_deletion_waits(); !paused.empty()) out.notes.emplace_back(paused);
   if (std::string warning = config::open_ports_warning(config_, membership_.own_host()); !warning.empty())
     out.notes.push_back(std::move(warning));
   add_content_problems(out);

@@ -110,7 +110,7 @@ void Servers::add_admin_routes(http::Router& router) {
   admin::TaskDeps tasks{.metadata = metadata_.client.get(), .repair = jobs_.backend_repair.get(), .runner = jobs_.runner.get()};
   if (jobs_.write_back) tasks.backend_of = [this](const metadata::state::TaskRow& row) { return jobs_.write_back->backend_of(row); };
   admin::add_task_routes(router, std::move(tasks));
-  admin::add_collection_routes(router, {.metadata = metadata_.client.get(), .blobs = storage_.blobs.get(), .runner = jobs_.runner.get(), .is_disabled = config_.gc.disabled});
+  admin::add_collection_routes(router, {.metadata = metadata_.client.get(), .blobs = storage_.blobs.get(), .runner = jobs_.runner.get(), .settings = &metadata_.settings, .is_disabled = config_.gc.disabled});
   admin::add_catalog_routes(router, *metadata_.client, storage_.manifest_reader());
   admin::add_cache_routes(router, *metadata_.client, *jobs_.cache_expiry);
   admin::add_retention_routes(router, *jobs_.runner, *jobs_.retention);

@@ -9,6 +9,7 @@
 #include "src/base/log.h"
 #include "src/base/memory_limit.h"
 #include "src/core/repository_pattern.h"
+#include "src/migrations/migrations.h"
 #include "src/node/placement.h"
 #include "src/tasks/protection.h"
 #include "src/tracker/cluster.h"
@@ -21,19 +22,23 @@ Result<> Metadata::open() {
   KR_TRY(shards, metadata::Shards::make(config_.raft.shards));
   KR_TRY(auto options, client_options());
   KR_CHECK(open_store());
+  // If the store cannot tell yet, follow_rights decides.
+  if (auto rules = migrations::check_rules(config_.access, *store); !rules && !rules.error().retryable()) {
+    refuse_(rules.error());
+    return rules;
+  }
   // So that a paused cluster stays paused. An unreadable row is repaired from the other nodes, and read then.
   std::ignore =
       settings.load(*store, metadata::kBackupState.prefix, std::bind_front(&backup::LocalState::apply, &backup_state));
+  std::ignore = settings.load(*store, metadata::kDeletionPaused.prefix, std::bind_front(&Metadata::note_pause, this));
   KR_CHECK(open_groups());
   KR_TRY(incarnation, admin::node_incarnation(*store));
   liveness = std::make_unique<Liveness>(*groups, runtime_.label);
   port = std::make_unique<metadata::GroupPort>(*groups);
   client = std::make_unique<metadata::Client>(*port, shards, blocks, std::move(options));
-  teams = std::make_unique<teams::Service>(
-      teams::Service::Deps{*client, settings, blocks, runtime_.gate.get(), external_.backends.get(),
-                           config_.has_passthrough(),
-                           [this] { return started_empty && groups->ring()->epoch == 1 && client->has_upkeep(); }},
-      *store);
+  teams = std::make_unique<teams::Service>(teams::Service::Deps{*client, settings, blocks, runtime_.gate.get(),
+                                                                external_.backends.get(), config_.has_passthrough()},
+                                           *store);
   return {};
 }
 
@@ -112,7 +117,8 @@ Result<void> Metadata::open_groups() {
 
 Result<metadata::ClientOptions> Metadata::client_options() {
   metadata::ClientOptions options;
-  options.version = [this] { return groups->ring()->version; };
+  options.may_propose = [this] { return migrations::check_raised(*groups); };
+  options.is_upgrade_finished = [this] { return groups->ring()->version == group::kKnownVersion; };
   options.members_only = config_.access.is_on();
   options.hold = config_.gc.hold;
   options.grace = config_.gc.grace;
@@ -121,7 +127,11 @@ Result<metadata::ClientOptions> Metadata::client_options() {
     const auto identity = group::load_identity(*store);
     return !identity || identity->recovery_epoch > backup_state.get().repaired_epoch;
   };
-  options.pauses = [this] { return backup_state.pauses(); };
+  options.pauses = [this] {
+    auto pauses = backup_state.pauses();
+    if (pauses.deletion.empty()) pauses.deletion = why_deletion_waits();
+    return pauses;
+  };
   std::vector<RepositoryPattern> sparse;
   for (const std::string& pattern : config_.registry.sparse_indexes) {
     KR_TRY(auto parsed, RepositoryPattern::parse(pattern));
@@ -152,8 +162,7 @@ Result<metadata::ClientOptions> Metadata::client_options() {
   if (!external_.remotes->empty() || !external_.endpoints->empty()) {
     options.remotes = [this](const metadata::Change& change) {
       std::vector<std::string> told = external_.remotes->of(change);
-      if (client->keeps_versions())
-        std::ranges::move(external_.endpoints->of(change, client->records_origins()), std::back_inserter(told));
+      std::ranges::move(external_.endpoints->of(change), std::back_inserter(told));
       return told;
     };
   }
@@ -166,12 +175,39 @@ Result<metadata::ClientOptions> Metadata::client_options() {
 
 void Metadata::start() {
   teams->start(*runtime_.watching);
-  if (!runtime_.gate) return;
+  runtime_.watching->spawn("node.pause", settings.follow(client->settings(), metadata::kDeletionPaused.prefix,
+                                                         std::bind_front(&Metadata::note_pause, this)));
+  if (runtime_.gate) runtime_.watching->spawn("node.rights", follow_rights());
+}
+
+void Metadata::note_pause(const std::vector<metadata::Setting>& /*changes*/) {
+  is_deletion_paused_ = !settings.below(metadata::kDeletionPaused.prefix).empty();
+}
+
+/// The gate admits no user before it has the rights, so the configured rules allow nothing until they are checked.
+net::Task<> Metadata::follow_rights() {
+  Result<> rules = check_rules(config_.access);
+  for (; !rules && rules.error().retryable(); rules = check_rules(config_.access))
+    KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(100)));
+  if (!rules) refuse_(rules.error());
+  KR_CO_CHECK(std::move(rules));
   const auto share = [this](const auto&) {
     runtime_.gate->share(access::Directory::of(settings.below(metadata::kRightsPrefix)));
   };
-  runtime_.watching->spawn("node.rights", settings.follow(client->settings(), metadata::kRightsPrefix, share));
+  co_return co_await settings.follow(client->settings(), metadata::kRightsPrefix, share);
 }
+
+Result<> Metadata::check_rules(const config::Access& access) const {
+  const bool is_founder = started_empty && groups->ring()->epoch == 1;
+  if (is_founder || client->is_upgrade_finished()) return {};
+  return migrations::check_rules(access, *store);
+}
+
+std::string_view Metadata::why_deletion_waits() const {
+  return is_deletion_paused_ ? migrations::kPausedSinceUpgrade : std::string_view();
+}
+
+std::string Metadata::why_not_upgraded() const { return migrations::why_not_raised(*groups); }
 
 void Metadata::stop() {
   if (std::exchange(stopped_, true) || !store) return;

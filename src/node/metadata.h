@@ -33,8 +33,11 @@ class ShardListener {
 
 class Metadata final : private metadata::state::Observer {
  public:
-  Metadata(Runtime& runtime, Membership& membership, ExternalServices& external)
-      : runtime_(runtime), membership_(membership), external_(external) {}
+  /// See Node::open.
+  using Refusal = std::function<void(const Error&)>;
+
+  Metadata(Runtime& runtime, Membership& membership, ExternalServices& external, Refusal refuse)
+      : runtime_(runtime), membership_(membership), external_(external), refuse_(std::move(refuse)) {}
   ~Metadata() override { stop(); }
   Result<> open();
   void start();
@@ -43,6 +46,12 @@ class Metadata final : private metadata::state::Observer {
 
   /// Also reports the shards that this node already leads. Null removes the listener, which must live until stop().
   void set_listener(ShardListener* listener);
+  /// kDenied if a rule would allow more than it did before the upgrade. kUnavailable if that is not known yet.
+  Result<> check_rules(const config::Access& access) const;
+  /// Whom the upgrade of the stored data waits for. Empty if nobody, or if this node has not joined.
+  std::string why_not_upgraded() const;
+  /// Empty unless an upgrade has left it to the operator to start garbage collection.
+  std::string_view why_deletion_waits() const;
   /// Empty until the cluster has formed.
   std::string cluster_id() const;
   /// Where to send a request for a node: to that node, or to a third one while the link is cut.
@@ -69,6 +78,8 @@ class Metadata final : private metadata::state::Observer {
   Result<> open_store();
   Result<> open_groups();
   Result<metadata::ClientOptions> client_options();
+  net::Task<> follow_rights();
+  void note_pause(const std::vector<metadata::Setting>& changes);
 
   void peers_changed(metadata::ShardId shard, std::span<const metadata::state::NamedPeer> peers, Duration now) override;
   void tasks_added(metadata::ShardId shard) override;
@@ -79,8 +90,10 @@ class Metadata final : private metadata::state::Observer {
   Runtime& runtime_;
   Membership& membership_;
   ExternalServices& external_;
+  const Refusal refuse_;
   const config::NodeConfig& config_ = runtime_.config;
   std::atomic<ShardListener*> listener_{nullptr};
+  std::atomic<bool> is_deletion_paused_{false};
   bool stopped_ = false;
   mutable std::mutex cluster_id_mutex_;
   mutable std::string cluster_id_;  // never changes once it is known

@@ -2,10 +2,12 @@
 
 #include <utility>
 
+#include "src/admin/cluster/await_settings.h"
 #include "src/admin/health/outlook.h"
 #include "src/base/build_info.h"
 #include "src/base/events.h"
 #include "src/base/log.h"
+#include "src/migrations/migrations.h"
 #include "src/node/raft_priority.h"
 #include "src/node/servers.h"
 
@@ -34,19 +36,28 @@ class Node::Impl {
   std::unique_ptr<Swarm> swarm;
   std::unique_ptr<Health> health;
   std::unique_ptr<Servers> servers;
+  std::unique_ptr<migrations::Runner> migrations;
 
   ~Impl() { stop(); }
 
-  Result<> open(config::NodeConfig config) {
+  Result<> open(config::NodeConfig config, Metadata::Refusal refuse) {
     KR_TRY(runtime, open_part<Runtime>(std::move(config)));
     KR_TRY(membership, open_part<Membership>(*runtime));
     external = std::make_unique<ExternalServices>(*runtime);
-    KR_TRY(metadata, open_part<Metadata>(*runtime, *membership, *external));
+    KR_TRY(metadata, open_part<Metadata>(*runtime, *membership, *external, std::move(refuse)));
     KR_TRY(storage, open_part<Storage>(*runtime, *membership, *external, *metadata));
     KR_TRY(jobs, open_part<BackgroundJobs>(*runtime, *external, *metadata, *storage));
     swarm = std::make_unique<Swarm>(*runtime, *membership, *metadata, *storage);
     health = std::make_unique<Health>(*runtime, *membership, *external, *metadata, *storage, *jobs);
     KR_TRY(servers, open_part<Servers>(*runtime, *membership, *external, *metadata, *storage, *jobs, *swarm, *health));
+    migrations = std::make_unique<migrations::Runner>(migrations::Deps{
+        .groups = *metadata->groups,
+        .port = *metadata->port,
+        .client = *metadata->client,
+        .scheduler = *jobs->scheduler,
+        .read = storage->manifest_reader(),
+        .await_setting = [this](std::string name) { return admin::wait_until_applied(servers->status(), std::move(name)); }},
+        *runtime->jobs_loop);
     return {};
   }
 
@@ -57,6 +68,7 @@ class Node::Impl {
     metadata->start();
     storage->start();
     jobs->start();
+    migrations->start();
     prefer_raft_loop();
     health->set_listening();
     events::record("started", runtime->label, fmt::format("version {} ({})", build_version(), build_commit()));
@@ -69,6 +81,7 @@ class Node::Impl {
   void stop() {
     if (std::exchange(stopped_, true)) return;
     if (health) health->set_stopping();
+    if (migrations) migrations->stop();
     if (jobs) jobs->drain();
     // Transfer leadership while requests are still served, so that none waits for this node after it has gone.
     if (metadata) metadata->groups->drain();
@@ -86,15 +99,16 @@ class Node::Impl {
   bool stopped_ = false;
 };
 
-Result<std::unique_ptr<Node>> Node::open(config::NodeConfig config) {
+Result<std::unique_ptr<Node>> Node::open(config::NodeConfig config, std::function<void(const Error&)> refuse) {
   auto impl = std::make_unique<Impl>();
-  KR_CHECK(impl->open(std::move(config)));
+  KR_CHECK(impl->open(std::move(config), std::move(refuse)));
   return std::unique_ptr<Node>(new Node(std::move(impl)));
 }
 
 Node::Node(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Node::~Node() = default;
 Result<void> Node::start() { return impl_->start(); }
+Result<> Node::check_rules(const config::Access& access) const { return impl_->metadata->check_rules(access); }
 std::string Node::not_ready() const { return impl_->health->not_ready(); }
 std::string Node::takes_no_pushes() const { return impl_->health->takes_no_pushes(); }
 const std::string& Node::label() const { return impl_->runtime->label; }

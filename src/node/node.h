@@ -8,6 +8,7 @@
 // Threads: open, start and stop from main. docs/design/architecture.md has the picture.
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -24,11 +25,15 @@ class Node {
  public:
   /// Opens everything and joins the groups; listens on the Raft port alone. Each error is the sentence for the user:
   /// configuration, a folder that cannot be used, damage, a port that is taken.
-  static Result<std::unique_ptr<Node>> open(config::NodeConfig config);
+  /// `refuse` hears if the access rules fail check_rules. A node that starts without data finds that out once it has joined,
+  /// on any thread, and admits no user.
+  static Result<std::unique_ptr<Node>> open(config::NodeConfig config, std::function<void(const Error&)> refuse = [](const Error&) {});
   ~Node();  // stop()
 
   /// Opens the other ports.
   Result<void> start();
+  /// Whether a reload may take these rules: an upgrade must not widen a permission.
+  Result<> check_rules(const config::Access& access) const;
   /// Empty when ready; else what is waited for.
   std::string not_ready() const;
   /// Of a node that may be ready all the same: why, and what to do; empty: it takes them.

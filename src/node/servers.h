@@ -44,6 +44,7 @@ class Servers {
   void stop();
   void stop_admin();
   void reload(const config::NodeConfig& config);
+  const admin::StatusDeps& status() const { return status_; }
 
  private:
   void make_servers();

@@ -29,19 +29,12 @@ Result<void> Storage::open() {
   options.self = runtime_.label;
   options.max_replica = config_.hashring.max_replica;
   KR_TRY(options.piece_lengths, PieceLengths::make(config_.metainfogen.piece_lengths));
-  if (config_.metainfogen.piece_lengths == config::NodeConfig().metainfogen.piece_lengths) {
-    constexpr std::uint64_t kMiB = 1 << 20, kGiB = 1 << 30;
-    KR_TRY(const auto version_2,
-           PieceLengths::make({{0, 4 * kMiB}, {16 * kMiB, kMiB}, {4 * kGiB, 4 * kMiB}, {20 * kGiB, 32 * kMiB}}));
-    options.earlier_piece_lengths = {PieceLengths(), version_2};
-  }
   options.threads = config_.threads.file_count();
   options.uploads_max = config_.blobs.uploads_max;
   options.backends = external_.backends.get();
   options.meter = std::bind_front(&teams::Quotas::meter, &metadata_.teams->quotas);
   options.upload_ttl = config_.blobs.upload_ttl;
   options.responds = [this](const std::string& label) { return metadata_.liveness->answers(label); };
-  options.all_nodes_upgraded = [this] { return all_nodes_upgraded_.load(); };
   blobs = std::make_unique<blobs::Service>(std::move(options), membership_.ring(), *files, *metadata_.client, *peers,
                                            *runtime_.loops);
   registry_blobs = std::make_unique<proxy::ClusterBlobs>(*blobs, *metadata_.client, *runtime_.client, runtime_.label,
@@ -69,18 +62,7 @@ Result<void> Storage::open() {
   return {};
 }
 
-/// Sharing growing blobs needs new binaries, but stores nothing that would prevent a rollback.
-net::Task<> Storage::watch_upgrade() {
-  while (!metadata_.client->knows(4)) {
-    all_nodes_upgraded_ = metadata_.groups->membership().rollout.waits_for.empty();
-    KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(500)));
-  }
-  co_return Result<>();
-}
-
 void Storage::start() {
-  runtime_.watching->spawn("node.upgrade", watch_upgrade());
-  if (importer) importer->start();
   if (external_.backend_health) runtime_.watching->spawn("node.backends", external_.backend_health->run());
   if (external_.upstreams) runtime_.watching->spawn("node.upstreams", external_.upstreams->run());
 }

@@ -44,7 +44,6 @@ class Storage {
   std::unique_ptr<hub::Importer> hub_importer;
 
  private:
-  net::Task<> watch_upgrade();
   std::vector<ring::Address> nodes_before(const Digest& key) const;
   std::string owner_of_blobs() const;
 
@@ -52,7 +51,6 @@ class Storage {
   Membership& membership_;
   ExternalServices& external_;
   Metadata& metadata_;
-  std::atomic<bool> all_nodes_upgraded_{false};
   const config::NodeConfig& config_ = runtime_.config;
 };
 

@@ -3,20 +3,16 @@
 #include "src/metadata/client_ask.h"
 #include "src/metadata/state/tables.h"
 #include "src/tasks/scan_pace.h"
-#include "src/tasks/usage.h"
 
 namespace kraken::tasks {
 
 namespace state = metadata::state;
 
 net::Task<> Leftovers::remove(jobs::Run& run, metadata::ShardId shard) const {
-  KR_CO_CHECK(co_await count_manifests(metadata_, shard));
   KR_CO_CHECK(co_await metadata_.tick(shard));  // a quiet shard's time stands still
   using enum Kind;
-  for (const Kind kind : {kMetainfo, kMark, kMember, kAlias, kReferrersIndexed, kTagVersion})
+  for (const Kind kind : {kMetainfo, kMark, kMember, kAlias, kReferrersIndexed, kTagVersion, kReleased})
     KR_CO_CHECK(co_await remove_kind(run, shard, kind, metadata_.remembers()));
-  if (metadata_.knows(state::kReleased.since))
-    KR_CO_CHECK(co_await remove_kind(run, shard, kReleased, metadata_.remembers()));
   if (deletes_kept_ < state::kDeletedVersionKeep) KR_CO_CHECK(co_await advance_expiry_tasks(shard));
   for (const Kind kind : {kTagTombstone, kManifestTombstone})  // last, because a backend may be down
     KR_CO_CHECK(co_await remove_kind(run, shard, kind, std::max(deletes_kept_, metadata_.remembers())));

@@ -1,5 +1,5 @@
 #pragma once
-// Removes the rows that no single command can end, and those that earlier releases left (docs/formats/lifetimes.md).
+// Removes the rows that no single command can end, or that a command left behind (docs/formats/lifetimes.md).
 // Threads: any loop. References outlive it.
 
 #include "src/jobs/run.h"

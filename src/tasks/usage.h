@@ -5,10 +5,7 @@
 
 namespace kraken::tasks {
 
-/// None until the repository's shard has counted what earlier releases stored.
+/// None until the repository's shard has counted the manifests that were stored without sizes.
 net::Task<std::optional<metadata::state::UsageRow>> usage_of(metadata::Client& metadata, Repository repository);
-
-/// Counts the shard's manifests that were stored without sizes. One read if there are none.
-net::Task<> count_manifests(metadata::Client& metadata, metadata::ShardId shard);
 
 }  // namespace kraken::tasks

@@ -64,7 +64,10 @@ EDGES["tools"] = ["src/doctor", "src/registry/mirror_request.h", "src/artifact",
 EDGES["src/content"] = ["http", "src/net"] + GROUND
 for reader in ("blobs", "registry", "agent", "hub", "hub/import", "console", "remotes", "backup", "proxy", "preheat"):
     EDGES[f"src/{reader}"].append("src/content")  # the other roles share the proxy's list
-EDGES["tools"] += ["storage/kv", "consensus/group/recovery.h", "consensus/group/system_state.h", "src/metadata/had_teams.h", "src/metadata/setting_kinds.h", "src/metadata/state/tables.h"]  # for a stopped node
+EDGES["tools"] += ["storage/kv", "consensus/group/recovery.h", "consensus/group/system_state.h"]  # for a stopped node
+EDGES["src/migrations"] = ["consensus/group", "src/jobs", "src/metadata", "src/metadata/state", "src/net", "src/tasks/scan_pace.h", "storage/kv"] + GROUND
+for user in ("src/admin", "tools"):
+    EDGES[user].append("src/migrations/migrations.h")
 # The declarations of routes, for all that serve or call them.
 for edges in EDGES.values():
     if "http" in edges:

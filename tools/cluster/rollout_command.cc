@@ -3,6 +3,7 @@
 #include <CLI/CLI.hpp>
 #include <cstdio>
 
+#include "consensus/group/system_state.h"
 #include "tools/admin_session.h"
 #include "tools/cluster/rollout.h"
 #include "tools/command.h"
@@ -28,9 +29,6 @@ int show(AdminSession& cluster) {
 
 int finish(const AdminSession& cluster) {
   const auto done = cluster.call(api::kRing.finish_rollout());
-  if (!done && done.error().code == Code::kUnsupported)
-    return report(Error{Code::kConflict, "this node runs an older binary; point --host at an upgraded node"},
-                  "rollout");
   if (!done) return report(done.error(), "rollout");
   fmt::print("{}", *done);
   return kExitOk;
@@ -45,11 +43,14 @@ int run(const Words& words, Output output) {
 }  // namespace
 
 std::string rollout_text(const std::optional<admin::RolloutStatus>& rollout) {
-  if (!rollout) return "Cluster version: 1; this node runs an older binary, so query an upgraded node for details\n";
+  if (!rollout) return "Cluster version: unknown\n";
   const auto& [version, next, waits_for] = *rollout;
   if (version >= next) return fmt::format("Cluster version: {}\n", version);
-  std::string text = fmt::format("Cluster version: {}; nodes can still be rolled back\n", version);
-  if (waits_for.empty())
+  const bool is_automatic = next < group::kKnownVersion;
+  std::string text = fmt::format(
+      "Cluster version: {}; {}\n", version,
+      is_automatic ? "this release raises it when all nodes are connected" : "nodes can still be rolled back");
+  if (waits_for.empty() && !is_automatic)
     return text + fmt::format(
                       "  all nodes support version {}: activate it with `kraken rollout finish`, after which rollback "
                       "is impossible\n",
@@ -73,7 +74,7 @@ void add_rollout(CLI::App& app, Invocation& invocation) {
       "Examples:\n"
       "  kraken rollout status --host 10.0.0.1\n"
       "  kraken rollout finish --host 10.0.0.1\n\n"
-      "Nodes can be rolled back until `finish`; after it, older binaries are rejected.\n"
+      "Nodes can be rolled back until `finish`; after it, the previous release is rejected.\n"
       "See docs/operations/upgrade.md.");
   command->require_subcommand(0, 1);
   add_rollout_next(*command, invocation);

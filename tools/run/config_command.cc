@@ -6,12 +6,8 @@
 #include "config/issuers.h"
 #include "config/load.h"
 #include "config/pitfalls.h"
-#include "consensus/group/system_state.h"
 #include "src/access/gate.h"
-#include "src/metadata/had_teams.h"
-#include "src/metadata/setting_kinds.h"
-#include "src/metadata/state/tables.h"
-#include "storage/kv/rocksdb/open.h"
+#include "src/migrations/migrations.h"
 #include "tools/command.h"
 #include "tools/file_kind.h"
 #include "tools/host_config.h"
@@ -24,16 +20,6 @@ struct Words {
   std::string secrets;
   std::string kind = "auto";
 };
-
-/// From the node's own data. None if this host has none, or it cannot be read.
-std::optional<bool> had_teams(const config::NodeConfig& config) {
-  const auto store = kv::open_rocksdb(config.metadata.path, {.read_only = true});
-  if (!store) return std::nullopt;
-  const auto system = group::load_system_state(**store);
-  const auto row = metadata::state::kSettings.get(**store, kv::ShardId(0), {metadata::kHadTeams.of()});
-  if (!system || !*system || !row) return std::nullopt;
-  return metadata::had_teams((*system)->feature_version, row->has_value());
-}
 
 int load(Words words, bool print) {
   std::error_code ec;
@@ -64,8 +50,7 @@ int load(Words words, bool print) {
     doubts = loaded->doubts;
     if (const config::Access& settings = loaded->config.access; settings.is_on()) {
       std::ranges::copy(config::issuer_warnings(settings.issuers), std::back_inserter(warnings));
-      if (config::has_pattern_admin(settings.rules) && !print)
-        fmt::print(stderr, "kraken: note: {}\n", config::pattern_admin_note(settings, had_teams(loaded->config)));
+      if (const auto rules = migrations::check_rules(loaded->config); !rules) doubts.push_back(rules.error().detail);
       if (const auto files = access::check_files(settings); !files) doubts.push_back(files.error().detail);
       if (const auto audit = access::check_audit_file(settings.audit.file); !audit) doubts.push_back("access.audit.file: " + audit.error().detail);
     }

@@ -234,8 +234,13 @@ int run_node(const Words& words) {
   if (refused != 0) log::warn("node.scheduler", "errno={} what=\"keeping the default scheduling policy\"", refused);
   warn_of(*loaded, words);
   raise_descriptor_limit();
-  auto opened = node::Node::open(std::move(loaded->config));
-  if (!opened) return report(opened.error(), "node " + *label), exit_code_at_start(opened.error());
+  std::optional<Error> refusal;  // read only while the node does not run
+  auto opened = node::Node::open(std::move(loaded->config), [&refusal](const Error& why) {
+    refusal = why;
+    ask_for_stop();
+  });
+  if (!opened)
+    return report(opened.error(), "node " + *label), refusal ? kExitConfig : exit_code_at_start(opened.error());
   const std::unique_ptr<node::Node> node = *std::move(opened);
   if (auto started = node->start(); !started) return report(started.error(), "node " + *label);
   // Its ports listen. Not at the first quorum: the first node of a new cluster would wait for the others, and whoever
@@ -248,6 +253,7 @@ int run_node(const Words& words) {
     const auto load_again = [&]() -> Result<config::Loaded<config::NodeConfig>> {
       KR_TRY(auto again, config::load_node(options));
       KR_CHECK(config::own_label(again.config, config::host_identity()));
+      KR_CHECK(node->check_rules(again.config.access));
       if (again.config.hashstate != running.hashstate) KR_CHECK(node->set_hashstate(again.config));
       return again;
     };
@@ -266,6 +272,7 @@ int run_node(const Words& words) {
   }
   node->stop();
   log::info("node.stopped", "label={}", *label);
+  if (refusal) return report(*refusal, "node " + *label), kExitConfig;
   return kExitOk;
 }
 

@@ -53,6 +53,8 @@ bool stops_within(std::chrono::seconds timeout) {
   return sigtimedwait(&set, nullptr, &limit) > 0;
 }
 
+void ask_for_stop() { ::kill(::getpid(), SIGTERM); }
+
 const char* wait_for_stop(const std::function<void()>& reload) {
   sigset_t set = stop_signals();
   if (reload) sigaddset(&set, SIGHUP);

@@ -27,6 +27,9 @@ void block_reload_signal();
 /// Waits for SIGTERM or SIGINT, which must be blocked. False if neither came in time.
 bool stops_within(std::chrono::seconds timeout);
 
+/// Makes wait_for_stop return, as SIGTERM does. From any thread.
+void ask_for_stop();
+
 /// Runs `reload` at each SIGHUP until one of the others comes; its name. A second one ends the process at once (exit
 /// code 130); SIGHUP ends nothing, whenever it comes.
 const char* wait_for_stop(const std::function<void()>& reload = {});

@@ -48,8 +48,7 @@ int show_status(const Words& /*words*/, const AdminSession& cluster) {
              human_duration(status->hold_s), human_duration(status->grace_s));
   const auto shards = status->shards;
   const auto done = status->shards_looked_through;
-  if (off.empty() && done < shards)
-    fmt::print("Blobs from before cluster version 2: {} of {} shards scanned.\n", done, shards);
+  if (done < shards) fmt::print("Stored data is being scanned and counted: {} of {} shards are done.\n", done, shards);
   return kExitOk;
 }
 

@@ -65,8 +65,8 @@ void Admission::on_hello(const Hello& hello, std::function<void(Welcome)> done) 
     if (std::exchange(logged_refusals_[hello.from.substr(0, 255)], welcome.reason) != welcome.reason)
       log::warn("raft.refuse", "from={} reason=\"{}\"", hello.from, welcome.reason);
     if (logged_refusals_.size() > kNodesMax) logged_refusals_.clear();
-    // An older binary cannot decode the ring, and would report that instead of the reason.
-    if (hello.token == context_.options.cluster_token && hello.knows >= topology_.cluster_version())
+    // A binary that is refused for its version cannot decode the ring, and would report that instead of the reason.
+    if (hello.token == context_.options.cluster_token && check_version(hello.from, hello.knows))
       welcome.ring = shown_ring();
     return done(std::move(welcome));
   }
@@ -163,6 +163,11 @@ Result<> Admission::learn_ring(const std::string& label, const PeerMemory& other
 }
 
 Result<> Admission::check_version(const std::string& label, std::uint32_t version) const {
+  if (version < kPreviousVersion)
+    return fail(Code::kDenied,
+                "{} runs a release before 0.6.0, which cannot share a cluster with this one; stop all nodes, install "
+                "this release on each, and start them",
+                label);
   if (version >= topology_.cluster_version()) return {};
   return fail(Code::kDenied,
               "{} runs an older binary (version {}) than the cluster needs since `kraken rollout finish` (version {}); "

@@ -79,12 +79,19 @@ void RingChanges::check_replacements() {
 }
 
 Rollout RingChanges::rollout() const {
-  Rollout status{.version = topology_.cluster_version(), .next = context_.tuning.known_version, .waits_for = {}};
+  return rollout_to(topology_.cluster_version() < kPreviousVersion ? kPreviousVersion : context_.tuning.known_version);
+}
+
+Rollout RingChanges::rollout_to(std::uint32_t version) const {
+  Rollout status{.version = topology_.cluster_version(), .next = version, .waits_for = {}};
   if (!topology_.formed()) status.waits_for.emplace_back("this node is not in a cluster yet");
   if (!topology_.formed() || status.version >= status.next) return status;
-  // Departing nodes count, because they still hold replicas.
+  // Departing nodes count, because they still hold replicas. But none can finish departing until the cluster serves,
+  // and the handshake admits none that lacks kPreviousVersion.
+  const bool counts_departing = version > kPreviousVersion;
   for (const RingNode& row : topology_.state().nodes) {
     if (row.state == NodeState::kDead || row.member == topology_.self_member()) continue;
+    if (!row.active() && !counts_departing) continue;
     const auto peer = peers_.find(row.label);
     if (!peer || !peers_.connected(*peer) || peers_[*peer].outbound != row.incarnation) {
       status.waits_for.push_back(fmt::format("{} is unreachable from {}", row.label, context_.options.label));
@@ -95,8 +102,8 @@ Rollout RingChanges::rollout() const {
   return status;
 }
 
-Result<RaiseVersion> RingChanges::raise_version() const {
-  const Rollout status = rollout();
+Result<RaiseVersion> RingChanges::raise_version(std::uint32_t version) const {
+  const Rollout status = rollout_to(version);
   if (status.waits_for.empty()) return RaiseVersion{.epoch = topology_.state().epoch, .version = status.next};
   return fail(Code::kConflict,
               "the cluster version remains {} because not every node is known to support version {}: {}",

@@ -35,10 +35,12 @@ class RingChanges {
 
   Rollout rollout() const;
   bool is_claimed(const std::string& label) const { return admission_.claimant(label).has_value(); }
-  /// kConflict names the nodes that are not known to support this binary's version.
-  Result<RaiseVersion> raise_version() const;
+  /// kConflict names the nodes that are not known to support the version.
+  Result<RaiseVersion> raise_version(std::uint32_t version) const;
 
  private:
+  Rollout rollout_to(std::uint32_t version) const;
+
   Context& context_;
   const Peers& peers_;
   const Topology& topology_;

@@ -136,7 +136,7 @@ void Topology::update(SystemState state) {
   bind_members();
   if (ring_changed)
     log::info("raft.ring", "epoch={} nodes={} settled={}", state_->epoch, state_->ring().size(), state_->settled());
-  if (raised) log::info("raft.version", "version={} Older binaries are refused from now on", state_->feature_version);
+  if (raised) log::info("raft.version", "version={}", state_->feature_version);
   kv::Batch batch;
   batch.put(kv::Family::kRaft, system_copy_key(), encode(*state_));
   context_.persist(std::move(batch));

@@ -11,8 +11,7 @@ namespace {
 
 constexpr std::size_t kTextMax = 1024;
 
-// What a node knows stands behind its earlier runs. Version 1 has no field for it and refuses bytes left over, but it looks only at
-// as many runs as the folder has had: what comes after them it ignores.
+// The version that a node knows stands behind its earlier runs, after this mark.
 constexpr std::array<std::uint32_t, 2> kKnowsMark{0x4b4e4f57, 0x53205645};  // "KNOWS VE"
 constexpr std::size_t kRunsSentMax = kEarlierRunsMax - kKnowsMark.size() - 1;
 
@@ -49,7 +48,7 @@ std::vector<std::uint32_t> earlier_runs(Reader& in) {
   return runs;
 }
 
-/// Takes it from behind the runs; none is version 1.
+/// Takes it from behind the runs; without the mark it is kFirstVersion.
 std::uint32_t take_known(std::vector<std::uint32_t>& runs) {
   const std::size_t words = kKnowsMark.size() + 1;
   if (runs.size() < words || !std::equal(kKnowsMark.begin(), kKnowsMark.end(), runs.end() - static_cast<std::ptrdiff_t>(words))) return kFirstVersion;

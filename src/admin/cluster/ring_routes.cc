@@ -1,12 +1,11 @@
 #include "src/admin/cluster/ring_routes.h"
 
 #include "consensus/group/node.h"
+#include "consensus/group/system_state.h"
 #include "src/admin/ask_nodes.h"
-#include "src/admin/cluster/await_settings.h"
 #include "src/api/admin.h"
 #include "src/api/binder.h"
 #include "src/metadata/client.h"
-#include "src/metadata/settings.h"
 
 namespace kraken::admin {
 namespace {
@@ -64,13 +63,10 @@ net::Task<std::string> adopt(const StatusDeps& cluster, api::Ring::Force request
 }
 
 net::Task<std::string> finish_rollout(const StatusDeps& cluster) {
-  if (cluster.groups->ring()->version == metadata::kRobots.since) {
-    KR_CO_CHECK(co_await cluster.metadata->settings().put(metadata::kHadTeams.of(), ""));
-    KR_CO_CHECK(co_await wait_until_applied(cluster, metadata::kHadTeams.of()));
-  }
-  auto version = co_await cluster.groups->finish_rollout();
-  if (!version) co_return refusal(std::move(version));
-  co_return fmt::format("cluster version {} is active; older binaries can no longer join\n", *version);
+  const std::uint32_t next = group::kKnownVersion;
+  if (auto serving = cluster.metadata->options().may_propose(); !serving) co_return refusal(std::move(serving));
+  if (auto raised = co_await cluster.groups->raise_version(next); !raised) co_return refusal(std::move(raised));
+  co_return fmt::format("cluster version {} is active; older binaries can no longer join\n", next);
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include "src/blobs/upkeep/collector.h"
 #include "src/metadata/aliases.h"
 #include "src/metadata/client_ask.h"
+#include "src/migrations/migrations.h"
 #include "src/net/parallel.h"
 #include "src/tasks/garbage_run.h"
 #include "src/tasks/untagged.h"
@@ -28,18 +29,16 @@ double seconds(Duration time) { return std::chrono::duration<double>(time).count
 
 /// Empty: it goes on.
 std::string why_off(const CollectionDeps& deps) {
-  if (!deps.metadata->collects()) return "it requires cluster version 2; run `kraken rollout finish`";
   if (deps.metadata->references_lost())
     return "the cluster was recovered from quorum loss, so blob references may be missing; run `kraken repair images`";
-  if (deps.metadata->pauses().deletion) return "it is paused by a backup or restore; see `kraken status`";
   if (deps.is_disabled) return "gc.disabled is set";
-  return {};
+  return std::string(deps.metadata->pauses().deletion);
 }
 
 net::Task<GcStatus> sums_of(metadata::Client* metadata, ShardId shard) {
   GcStatus sums;
-  KR_CO_TRY(const auto walk, co_await ask(*metadata, shard, metadata::state::GetWalk{}, metadata::Read::kLocal));
-  sums.shards_looked_through = walk.row && walk.row->stage == metadata::state::WalkStage::kDone ? 1 : 0;
+  KR_CO_TRY(const bool is_migrated, co_await migrations::is_migrated(*metadata, shard));
+  sums.shards_looked_through = is_migrated ? 1 : 0;
   ListUnneeded query{.enlisted = true, .after = std::nullopt};
   for (;;) {
     KR_CO_TRY(const auto page, co_await metadata->list_unneeded(shard, query));
@@ -58,8 +57,7 @@ net::Task<GcStatus> status(const CollectionDeps& deps) {
   GcStatus all{why_off(deps), seconds(options.hold), seconds(options.grace)};
   std::vector<net::Task<GcStatus>> questions;
   const auto& shards = deps.metadata->shards();
-  for (std::uint32_t i = 0; i < shards.count() && deps.metadata->collects(); ++i)
-    questions.push_back(sums_of(deps.metadata, shards.at(i)));
+  for (std::uint32_t i = 0; i < shards.count(); ++i) questions.push_back(sums_of(deps.metadata, shards.at(i)));
   auto answers = co_await net::parallel(std::move(questions), kShardsAtOnce);
   for (const auto& answer : answers) {
     if (!answer) co_return std::unexpected(answer.error());
@@ -81,7 +79,6 @@ net::Task<BlobReference> needed_by(metadata::Client* metadata, metadata::state::
 
 net::Task<BlobExplanation> explain(const CollectionDeps& deps, api::ByDigest request) {
   KR_CO_TRY(DigestName name, DigestName::parse(request.digest));
-  if (!deps.metadata->collects()) co_return fail(Code::kUnsupported, "{}\n", why_off(deps));
   KR_CO_TRY(const Digest digest, co_await metadata::content_of(*deps.metadata, std::move(name)));
   KR_CO_TRY(const auto needs, co_await deps.metadata->get_needs(digest));
   if (!needs.row) co_return fail(Code::kNotFound, "blob {} not found\n", digest.str());
@@ -125,8 +122,8 @@ net::Task<void> report_page(jobs::Run& run, std::vector<tasks::DueGarbage> due) 
 }
 
 net::Task<void> collect_one(CollectionDeps deps, std::optional<Duration> grace, metadata::state::Task task) {
-  if (deps.metadata->pauses().deletion)
-    co_return fail(Code::kUnavailable, "a backup or restore has paused garbage collection");
+  if (const std::string_view paused = deps.metadata->pauses().deletion; !paused.empty())
+    co_return fail(Code::kUnavailable, "garbage collection has stopped: {}", paused);
   co_return co_await deps.blobs->collector.collect({std::move(task)}, grace);
 }
 
@@ -171,7 +168,6 @@ net::Task<void> free_space(CollectionDeps deps, RepositoryPattern pattern, bool 
 }
 
 net::Task<void> start_freeing(const CollectionDeps& deps, http::Exchange& exchange, api::Upkeep::Free request) {
-  KR_CO_CHECK(deps.metadata->require_version(metadata::state::ShortenHold::kWire.since, "freeing space at once"));
   const std::string& text = request.repositories;
   KR_CO_TRY(const auto pattern, RepositoryPattern::parse(text));
   KR_CO_CHECK(http::check_admin(exchange.request(), text));
@@ -183,7 +179,10 @@ net::Task<void> start_freeing(const CollectionDeps& deps, http::Exchange& exchan
 }
 
 net::Task<void> run_all(const CollectionDeps& deps, http::Exchange& exchange, api::DryRun request) {
-  if (const std::string off = why_off(deps); !off.empty()) co_return fail(Code::kUnsupported, "{}", off);
+  const std::string off = why_off(deps);
+  const bool resumes = off == migrations::kPausedSinceUpgrade;
+  if (!off.empty() && !resumes) co_return fail(Code::kUnsupported, "{}", off);
+  if (resumes && !request.dry_run) KR_CO_CHECK(co_await migrations::resume_deletion(*deps.metadata, *deps.settings));
   const jobs::Record record{
       .kind = "gc", .dry_run = request.dry_run, .counts = {{"blobs", 0}, {"bytes", 0}, {"condemned", 0}}};
   co_return co_await jobs::serve(exchange, *deps.runner, record, [deps](jobs::Run& run) {

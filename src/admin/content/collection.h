@@ -6,6 +6,7 @@
 #include "src/blobs/service.h"
 #include "src/jobs/routes.h"
 #include "src/metadata/client.h"
+#include "src/metadata/settings_follower.h"
 
 namespace kraken::admin {
 
@@ -13,6 +14,7 @@ struct CollectionDeps {
   metadata::Client* metadata = nullptr;
   blobs::Service* blobs = nullptr;
   jobs::Runner* runner = nullptr;
+  const metadata::SettingsFollower* settings = nullptr;
   bool is_disabled = false;
 };
 

@@ -16,7 +16,7 @@ struct GcStatus {
   std::string off{};  // why; empty: it is on
   double hold_s = 0, grace_s = 0;
   GarbageSum waiting{}, condemned{};
-  std::uint32_t shards = 0, shards_looked_through = 0;  // for what cluster version 1 left behind
+  std::uint32_t shards = 0, shards_looked_through = 0;  // by the migrations
   void fields(this auto& s, auto each) {
     KR_REQUIRED(off, hold_s, grace_s, waiting, condemned, shards, shards_looked_through)
   }

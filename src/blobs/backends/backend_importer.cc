@@ -2,14 +2,12 @@
 
 #include <fmt/ranges.h>
 
-#include "src/base/backoff.h"
 #include "src/base/log.h"
 #include "src/blobs/backends/backend_versions.h"
 #include "src/blobs/backends/proof.h"
 #include "src/blobs/backends/stall_watch.h"
 #include "src/blobs/upkeep/evictable.h"
 #include "src/metadata/aliases.h"
-#include "src/metadata/client_ask.h"
 #include "src/metadata/image.h"
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"
@@ -64,12 +62,11 @@ net::Task<TagFound> BackendImporter::tag(Repository repository, TagName tag, Tag
   if (place == nullptr) co_return known;
   const QualifiedTag name{repository, tag};
   const auto current = known.row ? std::optional(known.row->digest) : std::nullopt;
-  if (const auto recent = resolved_.find(name.str(), system_clock().wall()); recent && intent == Intent::kRead) {
-    if (*recent == current) co_return known;
-    if (!metadata_.records_origins()) co_return uncommitted(*place, *recent);
-  }
+  if (const auto recent = resolved_.find(name.str(), system_clock().wall());
+      recent && intent == Intent::kRead && *recent == current)
+    co_return known;
   KR_CO_TRY(const auto digest, co_await resolve(*place, name, current, intent));
-  if (digest == current && metadata_.records_origins()) co_return known;
+  if (digest == current) co_return known;
 
   const auto expect = known.row ? metadata::Expectation::at(known.row->revision) : metadata::Expectation::absent();
   const Duration patience = intent == Intent::kRead && !current ? kReadPatience
@@ -77,7 +74,6 @@ net::Task<TagFound> BackendImporter::tag(Repository repository, TagName tag, Tag
                                                                 : kImportTimeout;
   const auto committed =
       co_await share(name.str(), [=, this] { return commit_tag(name, digest, expect); }, patience, kImportTimeout);
-  if (!metadata_.records_origins()) co_return uncommitted(*place, digest);
   if (committed) {
     KR_CO_TRY(TagFound found, co_await metadata_.get_tag(repository, tag));
     if (found.row || found.tombstone || !digest || !current) co_return found;
@@ -173,11 +169,6 @@ net::Task<std::optional<Digest>> BackendImporter::resolve(const backend::Place& 
 /// A refusal is a success: a push, a delete or another import came first.
 net::Task<> BackendImporter::commit_tag(QualifiedTag name, std::optional<Digest> digest, metadata::Expectation expect) {
   const auto& [repository, tag] = name;
-  if (!metadata_.records_origins()) {
-    KR_CO_TRY(const auto noted, co_await metadata_.get_elsewhere(repository, tag));
-    if (noted != digest) KR_CO_CHECK(co_await metadata_.note_elsewhere(repository, tag, digest));
-    co_return Result<>();
-  }
   if (!digest) {
     const metadata::state::DeleteTag deletion{
         .repository = repository, .tag = tag, .expect = expect, .change = metadata_.tag_change(TagAction::kImport)};
@@ -220,7 +211,7 @@ net::Task<> BackendImporter::check_manifest(const backend::Place& place, Reposit
     co_return Result<>();
   }
   if (is_listed) {
-    if (is_used || !metadata_.members_only() || !metadata_.records_origins()) co_return Result<>();
+    if (is_used || !metadata_.members_only()) co_return Result<>();
     // The reference stands in for the missing link (proof.h), and is swept like that of an abandoned push.
     KR_CO_CHECK(co_await metadata_.propose(
         metadata::state::AddRef{digest, {repository, digest, metadata::PushId::for_import({})}}));
@@ -230,7 +221,7 @@ net::Task<> BackendImporter::check_manifest(const backend::Place& place, Reposit
   if (!is_stored) co_return none;
   if (is_used) co_return Result<>();
   KR_CO_TRY(const bool is_unlinked, co_await may_lack_links(place, repository));
-  if (is_unlinked && (!metadata_.members_only() || !metadata_.records_origins())) co_return Result<>();
+  if (is_unlinked && !metadata_.members_only()) co_return Result<>();
   // Only a tag that reaches the manifest can show that it belongs here.
   KR_CO_CHECK(co_await tags(repository));
   KR_CO_TRY(const bool is_reached, co_await is_used_by(metadata_, repository, digest));
@@ -262,7 +253,7 @@ net::Task<metadata::ManifestRow> BackendImporter::manifest(Repository repository
   auto push = metadata::push_of(repository, digest, body->size(), *std::move(parsed));
   push.provenance = imported_from(backends_.for_blobs(repository.str()));
   // A row would lack the references to layers whose SHA-512 is unknown.
-  if (metadata_.records_origins() && unresolved.empty()) {
+  if (unresolved.empty()) {
     const auto committed = co_await share(
         repository.str() + "@" + digest.str(), [this, push] { return commit_manifest(push); }, patience,
         kImportTimeout);
@@ -313,7 +304,7 @@ net::Task<Digest> BackendImporter::alias(DigestName name) {
 
 net::Task<> BackendImporter::scan(const backend::Place& place, std::string prefix, Visitor visit) {
   const std::string key = place.name + " " + prefix;
-  if (!metadata_.records_origins() || scanned_.find(key, system_clock().wall())) co_return Result<>();
+  if (scanned_.find(key, system_clock().wall())) co_return Result<>();
   const auto done =
       co_await share(key, [=, this, &place] { return scan_now(place, prefix, visit); }, kLookupTimeout, kScanTimeout);
   if (done || done.error().code == Code::kPending) co_return done;
@@ -368,7 +359,7 @@ bool BackendImporter::has_upstream(const Repository& repository) const {
 
 net::Task<metadata::ImportedList> BackendImporter::referrers(Repository repository, DigestName subject) {
   const backend::Place* const place = backends_.for_blobs(repository.str());
-  if (place == nullptr || !metadata_.records_origins()) co_return metadata::ImportedList();
+  if (place == nullptr) co_return metadata::ImportedList();
   const std::string prefix = place->layout.referrers(repository, subject);
   if (place->is_written) {
     KR_CO_CHECK(co_await scan(*place, prefix, std::bind_front(&BackendImporter::visit_manifest, this, repository)));
@@ -440,41 +431,6 @@ net::Task<> BackendImporter::manifests(Repository repository) {
   if (place == nullptr || !place->is_written) co_return Result<>();
   co_return co_await scan(*place, place->layout.manifest_links(repository) + "sha256/",
                           std::bind_front(&BackendImporter::visit_manifest, this, repository));
-}
-
-/// Imports the tag, and those manifests of its index that the nodes have.
-net::Task<> BackendImporter::migrate_tag(QualifiedTag name) {
-  KR_CO_TRY(const auto found, co_await metadata::find_tag(metadata_, name.repository, name.tag, Intent::kChange));
-  if (!found.row || !found.row->provenance.is_imported())
-    co_return co_await metadata_.note_elsewhere(name.repository, name.tag, std::nullopt);
-  KR_CO_TRY(const auto root, co_await metadata_.get_manifest(name.repository, found.row->digest));
-  if (!root.row) co_return Result<>();
-  co_return co_await metadata::import_stored_parts(metadata_, name.repository, *root.row);
-}
-
-net::Task<> BackendImporter::migrate_shard(metadata::ShardId shard) {
-  Result<> result;
-  for (metadata::state::ListElsewhere question;;) {
-    KR_CO_TRY(const auto page, co_await metadata::ask(metadata_, shard, question, metadata::Read::kLocal));
-    if (page.tags.empty()) co_return result;
-    for (const auto& [repository, tag] : page.tags)
-      if (auto done = co_await migrate_tag({repository, tag}); !done) result = std::move(done);
-    question.after = page.tags.back();
-  }
-}
-
-net::Task<> BackendImporter::migrate() {
-  while (!metadata_.records_origins()) KR_CO_CHECK(co_await net::sleep_for(2s));
-  for (Duration pause = 2s;; pause = Backoff{2s, 1h}.next(pause)) {
-    KR_CO_CHECK(co_await net::sleep_for(jittered(pause)));
-    Result<> result;
-    for (std::uint32_t i = 0; i < metadata_.shards().count(); ++i) {
-      if (auto done = co_await migrate_shard(metadata_.shards().at(i)); !done) result = std::move(done);
-      if (!result && result.error().code == Code::kCancelled) co_return result;
-    }
-    if (result) co_return result;
-    log::info("upgrade.import_incomplete", "error=\"{}\"", result.error().detail);
-  }
 }
 
 }  // namespace kraken::blobs

@@ -26,8 +26,6 @@ class BackendImporter final : public metadata::Importer {
         read_(std::move(read)),
         upstream_ttl_(upstream_ttl),
         scope_(loop.executor()) {}
-  /// Starts importing what cluster version 2 served without rows.
-  void start() { scope_.spawn("blobs.migrate", migrate()); }
   void stop() { scope_.stop_and_wait(); }
 
   net::Task<metadata::TagFound> tag(Repository repository, TagName tag, metadata::TagFound known,
@@ -79,9 +77,6 @@ class BackendImporter final : public metadata::Importer {
   net::Task<> commit_manifest(metadata::ManifestPush push);
   /// The SHA-512 name of the manifest, if it was pushed by that.
   net::Task<std::optional<DigestName>> import_sha512(Repository repository, Digest digest);
-  net::Task<> migrate();
-  net::Task<> migrate_tag(QualifiedTag name);
-  net::Task<> migrate_shard(metadata::ShardId shard);
 
   const backend::Backends& backends_;
   metadata::Client& metadata_;

@@ -1,4 +1,4 @@
-// What both sides of a connection learn of each other's version, in a form that version 1 ignores.
+// What both sides of a connection learn of each other's version.
 
 #include "consensus/group/wire/handshake.h"
 
@@ -43,8 +43,8 @@ TEST(HandshakeVersions, VersionOneSaysNothingOfIt) {
   EXPECT_EQ(heard->earlier.size(), 4U);
 }
 
-/// Version 1 takes at most kEarlierRunsMax runs and looks for the one that it met at [starts since then - 1].
-TEST(HandshakeVersions, VersionOneFindsEveryRunWhereItWas) {
+/// A receiver takes at most kEarlierRunsMax words, and looks for the run that it met at [starts since then - 1].
+TEST(HandshakeVersions, TheVersionMovesNoRun) {
   const Hello hello = hello_after(kEarlierRunsMax + 50, 2);
   const std::string bytes = encode(hello);
   const std::size_t ring_and_epoch = 8 + 1 + 4;

@@ -24,6 +24,23 @@ net::Task<Welcome> knock(std::string host, Hello hello) {
   co_return decode_welcome(answer.payload);
 }
 
+/// The response of node0 to a node1 whose binary knows this version.
+Welcome welcome_for(Cluster& cluster, std::uint32_t version) {
+  const NodeOptions options = cluster.node_options(0);
+  const Hello hello{.token = options.cluster_token,
+                    .from = "node1",
+                    .to = "node0",
+                    .shards = options.shards,
+                    .cluster_id = {},
+                    .self = {.incarnation = Incarnation::random(), .boot_epoch = 1, .run = 1},
+                    .knows = version};
+  return net::block_on(cluster.clients().next().executor(), knock(cluster.host(0), hello)).value();
+}
+
+Result<> raise_version(Cluster& cluster, std::uint32_t version) {
+  return net::block_on(cluster.clients().next().executor(), cluster.node(0).raise_version(version));
+}
+
 TEST(Versions, NewBinariesBeginWithTheirVersionAndRefuseAnOlderOne) {
   Cluster cluster;
   cluster.start_all();
@@ -33,21 +50,11 @@ TEST(Versions, NewBinariesBeginWithTheirVersionAndRefuseAnOlderOne) {
     EXPECT_EQ(rollout.next, kKnownVersion);
     EXPECT_TRUE(rollout.waits_for.empty());
   }
-  const auto finished = net::block_on(cluster.clients().next().executor(), cluster.node(0).finish_rollout());
-  ASSERT_TRUE(finished) << "there is nothing to do";
-  EXPECT_EQ(*finished, kKnownVersion);
+  ASSERT_TRUE(raise_version(cluster, kKnownVersion)) << "there is nothing to do";
 
-  const NodeOptions options = cluster.node_options(0);
-  const Hello hello{.token = options.cluster_token,
-                    .from = "node1",
-                    .to = "node0",
-                    .shards = options.shards,
-                    .cluster_id = {},
-                    .self = {.incarnation = Incarnation::random(), .boot_epoch = 1, .run = 1},
-                    .knows = kFirstVersion};
-  const Welcome refused = net::block_on(cluster.clients().next().executor(), knock(cluster.host(0), hello)).value();
+  const Welcome refused = welcome_for(cluster, kPreviousVersion);
   EXPECT_FALSE(refused.accepted);
-  EXPECT_NE(refused.reason.find("node1 runs an older binary (version 1)"), std::string::npos) << refused.reason;
+  EXPECT_TRUE(refused.reason.contains("than the cluster needs since `kraken rollout finish`")) << refused.reason;
   EXPECT_TRUE(refused.ring.empty()) << "which it could not read, and would say that instead of the reason";
 }
 
@@ -97,6 +104,42 @@ void put_into_force(kv::Store& store, std::uint32_t version) {
   ASSERT_TRUE(store.write(batch, kv::Durability::kSynced));
 }
 
+void restart_at(Cluster& cluster, std::uint32_t version, std::size_t running) {
+  for (std::size_t i = 0; i < 3; ++i) cluster.stop(i);
+  for (std::size_t i = 0; i < 3; ++i) put_into_force(cluster.store(i), version);
+  for (std::size_t i = 0; i < running; ++i) ASSERT_TRUE(cluster.start(i));
+  for (std::size_t i = 0; i < running; ++i) cluster.wait_ready(i);
+}
+
+TEST(Versions, APeerBelowThePreviousVersionIsRefusedWhateverIsInForce) {
+  Cluster cluster;
+  cluster.start_all();
+  restart_at(cluster, kPreviousVersion - 1, 3);
+  for (std::uint32_t version = kFirstVersion; version < kPreviousVersion; ++version) {
+    const Welcome refused = welcome_for(cluster, version);
+    EXPECT_FALSE(refused.accepted);
+    EXPECT_TRUE(refused.reason.contains("stop all nodes, install this release on each")) << refused.reason;
+    EXPECT_TRUE(refused.ring.empty());
+  }
+}
+
+TEST(Versions, TheRaiseToThePreviousVersionWaitsForEveryMemberAndGoesNoFurther) {
+  Cluster cluster;
+  cluster.start_all();
+  restart_at(cluster, kFirstVersion, 2);
+  const Rollout waiting = cluster.node(0).membership().rollout;
+  EXPECT_EQ(waiting.next, kPreviousVersion);
+  EXPECT_EQ(waiting.waits_for, std::vector<std::string>{"node2 is unreachable from node0"});
+  EXPECT_EQ(raise_version(cluster, kPreviousVersion).error().code, Code::kConflict);
+
+  ASSERT_TRUE(cluster.start(2));
+  ASSERT_TRUE(cluster.eventually([&] { return raise_version(cluster, kPreviousVersion).has_value(); }));
+  ASSERT_TRUE(raise_version(cluster, kPreviousVersion)) << "as another node may ask at the same time";
+  const Rollout raised = cluster.node(0).membership().rollout;
+  EXPECT_EQ(raised.version, kPreviousVersion);
+  EXPECT_EQ(raised.next, kKnownVersion);
+}
+
 TEST(Versions, TheEntryThatRaisesTheVersionEndsAnOlderBinaryInsteadOfBeingSkipped) {
   Cluster cluster({.nodes = 1});
   cluster.start_all();
@@ -105,7 +148,7 @@ TEST(Versions, TheEntryThatRaisesTheVersionEndsAnOlderBinaryInsteadOfBeingSkippe
   ASSERT_TRUE(cluster.start(0));
   cluster.wait_ready(0);
   ASSERT_EQ(cluster.node(0).membership().rollout.version, kFirstVersion);
-  ASSERT_TRUE(net::block_on(cluster.clients().next().executor(), cluster.node(0).finish_rollout()));
+  ASSERT_TRUE(raise_version(cluster, kKnownVersion));
   EXPECT_EQ(cluster.node(0).membership().rollout.version, kKnownVersion);
   const ShardStatus status = cluster.node(0).status(kSystemShard);
   cluster.stop(0);
@@ -118,7 +161,7 @@ TEST(Versions, TheEntryThatRaisesTheVersionEndsAnOlderBinaryInsteadOfBeingSkippe
     const Envelope envelope = decode_envelope(*entry.data).value();
     if (!raises_version(envelope.command)) continue;
     ++raised;
-    EXPECT_EQ(envelope.kind, Envelope::Kind::kLaterCommand) << "version 1 knows the kinds 1 and 2";
+    EXPECT_EQ(envelope.kind, Envelope::Kind::kLaterCommand);
   }
   EXPECT_EQ(raised, 1U);
 }

@@ -1,4 +1,4 @@
-#include "src/metadata/complete_index.h"
+#include "src/migrations/complete_index.h"
 
 #include <algorithm>
 #include <iterator>
@@ -7,7 +7,10 @@
 #include "src/metadata/lost.h"
 #include "src/net/parallel.h"
 
-namespace kraken::metadata {
+namespace kraken::migrations {
+
+using namespace metadata;
+
 namespace {
 
 // Each may hold a body of kManifestBytesMax.
@@ -83,4 +86,4 @@ net::Task<std::vector<Digest>> complete_index(Client& client, ManifestReader rea
                                1);
 }
 
-}  // namespace kraken::metadata
+}  // namespace kraken::migrations

@@ -1,15 +1,27 @@
-#include "src/metadata/upgrade_walk.h"
+#include "src/migrations/walk.h"
 
 #include "src/base/log.h"
 #include "src/metadata/client_ask.h"
-#include "src/metadata/complete_index.h"
 #include "src/metadata/state/mutants.h"
+#include "src/migrations/complete_index.h"
+#include "src/net/deadline.h"
 
-namespace kraken::metadata {
+namespace kraken::migrations {
+
+using namespace metadata;
+
 namespace {
 
 using state::WalkRow;
 using state::WalkStage;
+
+/// Records how far the walk has come, and gives the blobs collection tasks. Returns how many had none.
+net::Task<std::uint32_t> enlist(Client& client, ShardId shard, std::vector<Digest> digests, WalkRow walked) {
+  const state::Enlist command{std::move(digests), client.options().hold, std::move(walked)};
+  KR_CO_TRY(const auto outcome, co_await client.propose_to(shard, command));
+  if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "scan for unreferenced blobs"));
+  co_return outcome.removed;
+}
 
 net::Task<WalkRow> look_at_indexes(Client& client, ManifestReader read, ShardId shard, std::uint32_t limit,
                                    WalkRow at) {
@@ -37,10 +49,11 @@ net::Task<WalkRow> look_at_blobs(Client& client, ShardId shard, std::uint32_t li
   std::vector<Digest> digests;
   for (const auto& blob : page.blobs) digests.push_back(blob.digest);
   const WalkRow next{.stage = page.last ? WalkStage::kBlobs : WalkStage::kDone, .last = page.last};
-  KR_CO_TRY(const auto found, co_await client.enlist(shard, std::move(digests), next));
+  KR_CO_TRY(const auto found, co_await enlist(client, shard, std::move(digests), next));
   if (found > 0)
-    log::info("upgrade.garbage_found", "shard={} blobs={} what=\"unreferenced blobs will be garbage-collected\"",
-              shard.value(), found);
+    log::info("upgrade.garbage_found",
+              "shard={} blobs={} what=\"garbage collection will delete these unreferenced blobs\"", shard.value(),
+              found);
   co_return next;
 }
 
@@ -52,7 +65,7 @@ net::Task<WalkRow> walk_on(Client& client, ManifestReader read, ShardId shard, s
   if (at.stage == WalkStage::kBlobs) co_return co_await look_at_blobs(client, shard, page, std::move(at));
   if (at.stage != WalkStage::kIndexes) co_return at;
   KR_CO_TRY(at, co_await look_at_indexes(client, std::move(read), shard, page, std::move(at)));
-  KR_CO_CHECK(co_await client.enlist(shard, {}, at));
+  KR_CO_CHECK(co_await enlist(client, shard, {}, at));
   co_return at;
 }
 
@@ -67,8 +80,21 @@ net::Task<bool> all_indexed(Client& client) {
 }
 
 net::Task<> begin_blobs(Client& client, ShardId shard) {
-  KR_CO_CHECK(co_await client.enlist(shard, {}, {.stage = WalkStage::kBlobs}));
+  KR_CO_CHECK(co_await enlist(client, shard, {}, {.stage = WalkStage::kBlobs}));
   co_return Result<>{};
 }
 
-}  // namespace kraken::metadata
+net::Task<bool> walk_shard(Client& client, ManifestReader read, ShardId shard, WalkPace pace) {
+  for (;;) {
+    KR_CO_TRY(const auto at, co_await walk_on(client, read, shard, pace.page));
+    if (at.stage == WalkStage::kDone) co_return true;
+    if (at.stage == WalkStage::kIndexed) {
+      KR_CO_TRY(const bool may_go_on, co_await all_indexed(client));
+      if (!may_go_on) co_return false;
+      KR_CO_CHECK(co_await begin_blobs(client, shard));
+    }
+    if (at.last) KR_CO_CHECK(co_await net::sleep_for(pace.rest));
+  }
+}
+
+}  // namespace kraken::migrations
