@@ -38,12 +38,9 @@ class Applier {
   void on(const Arrive& command);
   void on(const Commit& command);
   void on(const Renew& command);
-  void on(const Expire& command);
   void on(const AddRef& command);
   void on(const RemoveRef& command);
   void on(const Verified& command);
-  void on(const Condemn& command);
-  void on(const Delete& command);
   void on(const DeleteBlob& command);
   void on(const ArriveIn& command);
   void on(const Mount& command);

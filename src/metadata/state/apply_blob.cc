@@ -148,17 +148,6 @@ void Applier::on(const Renew& command) {
   put_blob(command.digest, *std::move(row));
 }
 
-void Applier::on(const Expire& command) {
-  const auto row = blob(command.digest);
-  out_.blob = row;
-  const Key key{command.digest, command.push};
-  const auto mark = get(kMarks, key);
-  if (!mark) return refuse(Refusal::kNoMark);
-  if (mark->deadline > at_.now) return refuse(Refusal::kMarkNotDue);
-  erase(kMarks, key);
-  if (row && row->state == BlobState::kArriving && !has_marks(command.digest)) erase_blob(command.digest);
-}
-
 void Applier::on(const AddRef& command) {
   if (command.ref.repository.str().empty()) return malformed("no repository");
   auto row = blob(command.digest);
@@ -241,28 +230,6 @@ void Applier::on(const Verified& command) {
   if (!ref || !ref->verify) return;
   erase(kTasks, {*ref->verify});
   put(kRefs, key, RefRow{});
-}
-
-void Applier::on(const Condemn& command) {
-  auto row = blob(command.digest);
-  out_.blob = row;
-  if (!row) return refuse(Refusal::kNoRecord);
-  if (row->state != BlobState::kLive) return refuse(Refusal::kWrongState);
-  if (rules_.refs_hold_off_condemn && has_refs(command.digest)) return refuse(Refusal::kReferenced);
-  if (rules_.marks_hold_off_condemn && has_marks(command.digest)) return refuse(Refusal::kMarked);
-  row->state = BlobState::kCondemned;
-  row->condemned_at = at_.now;
-  put_blob(command.digest, *std::move(row));
-}
-
-void Applier::on(const Delete& command) {
-  const auto row = blob(command.digest);
-  out_.blob = row;
-  if (!row) return refuse(Refusal::kNoRecord);
-  if (row->state != BlobState::kCondemned) return refuse(Refusal::kWrongState);
-  const Duration condemned_at = row->condemned_at.value_or(at_.now);
-  if (rules_.second_grace && at_.now - condemned_at < command.grace) return refuse(Refusal::kGraceNotOver);
-  erase_blob(command.digest);
 }
 
 void Applier::on(const DeleteBlob& command) {

@@ -56,7 +56,7 @@ std::optional<Duration> Applier::collect(const Digest& digest, Duration grace, b
       erase(kMarks, {digest, push});
   }
   if (marked_until && mutant(Mutant::kMarkEndsTask)) return std::nullopt;
-  if (marked_until && !mutant(Mutant::kCollectsMarked)) return marked_until;
+  if (marked_until && rules_.collect_spares_marked && !mutant(Mutant::kCollectsMarked)) return marked_until;
   // The last reference that goes adds a task again.
   if (rules_.delete_spares_others && has_refs(digest) && !mutant(Mutant::kCollectsNeeded)) return std::nullopt;
 

@@ -9,6 +9,10 @@ namespace {
 
 constexpr const auto& kTypes = codec::kTypes<Command>;
 
+// Released binaries give these numbers another meaning.
+static_assert(std::ranges::none_of(kTypes, [](const codec::Type& one) { return one.type == 4 || one.type == 8 || one.type == 9; }),
+              "the command types 4, 8 and 9 are retired; choose another number");
+
 }  // namespace
 
 std::string_view name(const Command& command) { return kTypes[command.index()].name; }

@@ -77,16 +77,6 @@ struct Renew {
   friend bool operator==(const Renew&, const Renew&) = default;
 };
 
-/// Ends a mark whose deadline has passed; an arriving blob without marks loses its row.
-struct Expire {
-  static constexpr Wire kWire{.type = 4, .name = "expire", .since = 1};
-  Digest digest;
-  PushId push;
-  auto fields(this auto& s) { return std::tie(s.digest, s.push); }
-  ShardKey shard_key() const { return digest; }
-  friend bool operator==(const Expire&, const Expire&) = default;
-};
-
 /// This manifest's push needs the digest. Only on a live or condemned record; a condemned one is revived.
 struct AddRef {
   static constexpr Wire kWire{.type = 5, .name = "add_ref", .since = 1};
@@ -118,25 +108,6 @@ struct Verified {
   auto fields(this auto& s) { return std::tie(s.digest, s.ref); }
   ShardKey shard_key() const { return digest; }
   friend bool operator==(const Verified&, const Verified&) = default;
-};
-
-/// No references and no marks: begin the second grace.
-struct Condemn {
-  static constexpr Wire kWire{.type = 8, .name = "condemn", .since = 1};
-  Digest digest;
-  auto fields(this auto& s) { return std::tie(s.digest); }
-  ShardKey shard_key() const { return digest; }
-  friend bool operator==(const Condemn&, const Condemn&) = default;
-};
-
-/// A full grace since it was condemned: the row goes.
-struct Delete {
-  static constexpr Wire kWire{.type = 9, .name = "delete", .since = 1};
-  Digest digest;
-  Duration grace = kGrace;
-  auto fields(this auto& s) { return std::tie(s.digest, s.grace); }
-  ShardKey shard_key() const { return digest; }
-  friend bool operator==(const Delete&, const Delete&) = default;
 };
 
 /// An operator's delete of a blob: at once, if it has no references and no marks.
@@ -750,7 +721,7 @@ struct PostponeTask {
   friend bool operator==(const PostponeTask&, const PostponeTask&) = default;
 };
 
-using Command = std::variant<Arrive, Commit, Renew, Expire, AddRef, RemoveRef, Verified, Condemn, Delete, DeleteBlob,
+using Command = std::variant<Arrive, Commit, Renew, AddRef, RemoveRef, Verified, DeleteBlob,
                              Enter, Leave, Lost, Suspect, Backed, PutManifest, Retag, DeleteManifest, DeleteTag,
                              ClearTombstone, Tick, PeerBatch, AddTask, ClaimTask, FinishTask, PostponeTask, PutReferrer,
                              IndexReferrers, ArriveIn, Mount, DeleteIn, Collect, PutAlias, Unbacked, NoteElsewhere,

@@ -22,7 +22,7 @@ enum class Refusal : std::uint8_t {
   kWrongState = 4,       // the blob's state does not allow it
   kWrongGeneration = 5,  // a holder left, or the row is another one, since the generation was read
   kNoMark = 6,           // the push's mark is gone: begin again at Arrive
-  kMarkNotDue = 7,
+  kMarkNotDue = 7,       // no command gives it; the number stays taken
   kReferenced = 8,  // references stand
   kMarked = 9,      // marks stand
   kGraceNotOver = 10,

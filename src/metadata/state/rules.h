@@ -14,9 +14,8 @@ struct Rules {
   bool arrive_revives = true;
   bool add_ref_needs_record = true;
   bool add_ref_revives = true;
-  bool marks_hold_off_condemn = true;
-  bool refs_hold_off_condemn = true;
-  bool second_grace = true;  // Delete waits
+  bool collect_spares_marked = true;
+  bool second_grace = true;  // a condemned blob waits
   bool renew_revives = true;
   bool put_refuses_old_push = true;
   bool remove_ref_names_push = true;  // off: any push's reference of that manifest goes
@@ -24,7 +23,7 @@ struct Rules {
   bool retag_needs_row = true;
   bool last_ref_collects = true;  // off: what lost its last reference stays for ever
   bool arrival_is_watched = true;  // off: so does what was pushed and never named
-  bool delete_spares_others = true;  // off: a repository's delete does not look for other repositories' references
+  bool delete_spares_others = true;  // off: neither a repository's delete nor Collect looks for references
 };
 
 }  // namespace kraken::metadata::state

@@ -49,9 +49,9 @@ class MetadataClient : public testing::Test {
     return info;
   }
 
-  Result<BlobCommitted> push_blob(const Digest& of, std::uint64_t piece_length = 4) {
+  Result<BlobCommitted> push_blob(const Digest& of, std::uint64_t piece_length = 4, std::optional<Repository> into = std::nullopt) {
     const PushId mark = client.new_mark();
-    const auto row = run(client.arrive(of, mark));
+    const auto row = run(client.arrive(of, mark, std::move(into)));
     if (!row) return std::unexpected(row.error());
     state::Commit commit;
     commit.digest = of;
@@ -129,11 +129,9 @@ TEST_F(MetadataClient, ABlobOfTooManyPiecesIsTooLarge) {
 }
 
 TEST_F(MetadataClient, TouchRenewsACondemnedBlob) {
-  ASSERT_TRUE(push_blob(digest(1)));
-  const PushId mark{Duration::zero(), random_};
+  ASSERT_TRUE(push_blob(digest(1), 4, app()));
   port.advance(state::kMarkTime);
-  ASSERT_TRUE(run(client.propose(state::Expire{digest(1), mark})).value().done());
-  ASSERT_TRUE(run(client.propose(state::Condemn{digest(1)})).value().done());
+  ASSERT_EQ(run(client.collect(tasks(TaskKind::kCollect).at(0).second)).value().value().state, BlobState::kCondemned);
   EXPECT_EQ(run(client.touch(digest(1))).value().state, BlobState::kLive);
   EXPECT_EQ(run(client.get_blob(digest(1))).value().row->state, BlobState::kLive);
   EXPECT_EQ(run(client.touch(digest(2))).error().code, Code::kNotFound);
@@ -155,7 +153,7 @@ TEST_F(MetadataClient, DeleteOfABlobIsRefusedWhileItIsHeld) {
   ASSERT_TRUE(push_blob(digest(1)));
   EXPECT_EQ(run(client.delete_blob(digest(1))).error().code, Code::kConflict);
   port.advance(state::kMarkTime);
-  ASSERT_TRUE(run(client.propose(state::Expire{digest(1), {Duration::zero(), random_}})).value().done());
+  ASSERT_TRUE(run(client.collect(tasks(TaskKind::kCollect).at(0).second))) << "which ends the mark";
   EXPECT_TRUE(run(client.delete_blob(digest(1))));
   EXPECT_EQ(run(client.delete_blob(digest(1))).error().code, Code::kNotFound);
 }

@@ -17,11 +17,6 @@ void image(World& world) {
   world.push_manifest(kManifest, {kBlob});
 }
 
-void settle(World& world, const Digest& of, const PushId& id) {
-  world.now += kMarkTime;
-  ASSERT_TRUE(world.apply(Expire{of, id}).done());
-}
-
 std::set<Digest> stores_holding(const World& world, const Digest& of) {
   std::set<Digest> out;
   for (const Holder& h : world.blob(of)->holders) out.insert(Digest::of(h.store.raw()));
@@ -52,8 +47,7 @@ TEST(Arrive, OfALiveBlobTakesAMarkAndTellsTheHolders) {
 
 TEST(Arrive, RevivesACondemnedBlob) {
   World world;
-  settle(world, kBlob, world.push_blob(kBlob, {1, 2}));
-  world.apply(Condemn{kBlob});
+  world.push_condemned(kBlob);
   ASSERT_EQ(world.blob(kBlob)->state, BlobState::kCondemned);
   const Outcome outcome = world.apply(Arrive{kBlob, world.push()});
   EXPECT_EQ(outcome.blob->state, BlobState::kLive);
@@ -93,7 +87,7 @@ TEST(Commit, AddsNoCopyTaskWhereEveryOwnerHolds) {
 
 TEST(Commit, TheFirstMetainfoStandsAlsoAcrossADelete) {
   World world;
-  settle(world, kBlob, world.push_blob(kBlob, {1, 2}));
+  world.end_mark(kBlob, world.push_blob(kBlob, {1, 2}));
   world.apply(DeleteBlob{kBlob});
   ASSERT_FALSE(world.blob(kBlob));
   const PushId id = world.push();
@@ -121,29 +115,42 @@ TEST(Commit, MakesASuspectCopyGoodAgain) {
   EXPECT_FALSE(world.blob(kBlob)->holder(store(1))->suspect);
 }
 
-TEST(Expire, TakesTheRowOfABlobThatNeverCame) {
+TEST(Collect, TakesTheRowOfABlobThatNeverCameWithItsLastMark) {
   World world;
-  const PushId first = world.push();
-  const PushId second = world.push();
-  world.arrive(kBlob, first);
-  world.arrive(kBlob, second);
-  settle(world, kBlob, first);
+  world.collects = true;
+  world.arrive(kBlob, world.push());
+  world.now += 1h;
+  world.arrive(kBlob, world.push());
+  world.now += kMarkTime - 1ns;
+  EXPECT_TRUE(world.collect(kBlob).done());
   EXPECT_TRUE(world.blob(kBlob));
-  EXPECT_TRUE(world.apply(Expire{kBlob, second}).done());
+  EXPECT_EQ(world.ask(GetBlob{kBlob, false}).marks.size(), 1u);
+  world.now += 1ns;
+  EXPECT_TRUE(world.collect(kBlob).done());
   EXPECT_FALSE(world.blob(kBlob));
+}
+
+TEST(Collect, CondemnsNothingThatHasAMarkOrAReference) {
+  World world;
+  world.collects = true;
+  world.push_blob(kBlob, {1, 2});
+  world.now += kMarkTime - 1ns;
+  EXPECT_EQ(world.collect(kBlob).blob.value().state, BlobState::kLive);
+  world.add_ref(kBlob, kManifest, world.push());
+  world.now += 1ns;
+  EXPECT_EQ(world.collect(kBlob).blob.value().state, BlobState::kLive);
 }
 
 TEST(AddRef, RevivesACondemnedBlobAndAddsOneVerifyTask) {
   World world;
-  settle(world, kBlob, world.push_blob(kBlob, {1, 2}));
-  world.apply(Condemn{kBlob});
+  world.push_condemned(kBlob);
   const PushId id = world.push();
   EXPECT_TRUE(world.add_ref(kBlob, kManifest, id).done());
   EXPECT_EQ(world.blob(kBlob)->state, BlobState::kLive);
   EXPECT_TRUE(world.add_ref(kBlob, kManifest, id).done());
-  const auto tasks = world.tasks();
+  const auto tasks = world.tasks(TaskKind::kVerifyRef);
   ASSERT_EQ(tasks.size(), 1u);
-  EXPECT_EQ(tasks[0].row.kind, TaskKind::kVerifyRef);
+  EXPECT_EQ(world.tasks().size(), 2u) << "and the one that condemned it";
   EXPECT_EQ(tasks[0].row.push, id);
   EXPECT_EQ(tasks[0].key.due, world.now + kPushIdLimit);
 }
@@ -174,21 +181,22 @@ TEST(Verified, EndsTheTaskAndKeepsTheReference) {
   EXPECT_TRUE(world.ask(GetBlob{kBlob, false}).referenced);
 }
 
-TEST(Delete, TakesTheRowAfterAFullSecondGraceAndLeavesTheMetainfo) {
+TEST(Collect, TakesTheRowAfterAFullSecondGraceAndLeavesTheMetainfo) {
   World world;
-  settle(world, kBlob, world.push_blob(kBlob, {1, 2}));
-  EXPECT_TRUE(world.apply(Condemn{kBlob}).done());
-  EXPECT_TRUE(world.blob(kBlob)->readable());
-  world.now += kGrace;
-  EXPECT_TRUE(world.apply(Delete{kBlob}).done());
+  world.push_condemned(kBlob);
+  ASSERT_EQ(world.blob(kBlob).value().state, BlobState::kCondemned);
+  world.now += kGrace - 1ns;
+  EXPECT_TRUE(world.collect(kBlob).done());
+  EXPECT_TRUE(world.blob(kBlob).value().readable());
+  world.now += 1ns;
+  EXPECT_TRUE(world.collect(kBlob).done());
   EXPECT_FALSE(world.blob(kBlob));
   EXPECT_TRUE(world.ask(GetMetainfo{kBlob}).row);
 }
 
 TEST(Renew, MakesACondemnedBlobLiveAgain) {
   World world;
-  settle(world, kBlob, world.push_blob(kBlob, {1, 2}));
-  world.apply(Condemn{kBlob});
+  world.push_condemned(kBlob);
   EXPECT_TRUE(world.apply(Renew{kBlob}).done());
   EXPECT_EQ(world.blob(kBlob)->state, BlobState::kLive);
 }
@@ -287,7 +295,7 @@ TEST(PutManifest, OfOneTagAgainAndAgainLeavesOneOpenTaskUntilThatIsClaimed) {
     for (int i = 0; i < 3; ++i) revision = world.apply(put).tag->revision;
     return world.tasks(TaskKind::kWriteBackTag);
   };
-  ASSERT_EQ(after_three_puts().size(), 3u) << "nodes of version 1 may apply these too";
+  ASSERT_EQ(after_three_puts().size(), 3u) << "a shard without a walk row has no open tasks";
   ASSERT_TRUE(world.apply(Enlist{}).done());
   const auto tasks = after_three_puts();
   ASSERT_EQ(tasks.size(), 4u);
@@ -514,7 +522,7 @@ TEST(Apply, StopsWhereARowCannotBeRead) {
   kv::Batch batch;
   batch.put(kv::Family::kBlob, kBlobs.key(world.shard, {kBlob}), "\xff");
   world.rows.write(batch);
-  EXPECT_THROW(world.apply(Condemn{kBlob}), kv::Unreadable);
+  EXPECT_THROW(world.apply(Renew{kBlob}), kv::Unreadable);
 }
 
 TEST(Apply, GivesTheSameRowsForTheSameEntries) {
@@ -554,7 +562,7 @@ TEST(DeletedTag, IsRememberedUntilItsTaskEndsAndThenFromItsLastDelete) {
   EXPECT_TRUE(deleted().empty());
 }
 
-TEST(DeletedTag, IsForgottenAtOnceByEntriesOfVersion1) {
+TEST(DeletedTag, IsForgottenAtOnceByAnEntryWithoutRemember) {
   World world;
   world.push_blob(digest(1), {1, 2});
   world.push_manifest(digest(1), {});

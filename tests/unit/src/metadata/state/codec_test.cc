@@ -133,113 +133,107 @@ class Some {
       case 2:
         return Renew{digest()};
       case 3:
-        return Expire{digest(), push()};
-      case 4:
         return AddRef{digest(), ref()};
-      case 5:
+      case 4:
         return RemoveRef{digest(), ref()};
-      case 6:
+      case 5:
         return Verified{digest(), ref()};
-      case 7:
-        return Condemn{digest()};
-      case 8:
-        return Delete{digest(), time()};
-      case 9:
+      case 6:
         return DeleteBlob{digest()};
-      case 10:
+      case 7:
         return Enter{digest(), holder(), number()};
-      case 11:
+      case 8:
         return Leave{digest(), store(), number(), list([this] { return store(); })};
-      case 12:
+      case 9:
         return Lost{digest(), store(), small()};
-      case 13:
+      case 10:
         return Suspect{digest(), store()};
-      case 14:
+      case 11:
         return Backed{digest(), text()};
-      case 15:
+      case 12:
         return PutManifest{
             repository(), digest(),      push(),     text(), number(), digests(), maybe([this] { return digest(); }),
             tags(),       expectation(), tag_tasks(), tags()};
-      case 16:
+      case 13:
         return Retag{repository(), tags(), digest(), expectation(), tag_tasks(), flag(), tags()};
-      case 17:
+      case 14:
         return DeleteManifest{repository(), digest(), flag(), flag(), {maybe([this] { return tags(); }), flag(), time()}};
-      case 18:
+      case 15:
         return DeleteTag{repository(), tag(), expectation(), flag(), flag() ? time() : Duration::zero()};
-      case 19:
+      case 16:
         return ClearTombstone{repository(), maybe([this] { return tag(); }), maybe([this] { return digest(); }),
                               number()};
-      case 20:
+      case 17:
         return Tick{};
-      case 21:
+      case 18:
         return PeerBatch{list([this] { return peer_record(); })};
-      case 22:
+      case 19:
         return AddTask{task_row(), time()};
-      case 23:
+      case 20:
         return ClaimTask{task_key(), number(), text(), time()};
-      case 24:
+      case 21:
         return FinishTask{task_key(), number()};
-      case 25:
+      case 22:
         return PostponeTask{task_key(), number(), time(), text()};
-      case 26:
-        return PutReferrer{std::get<PutManifest>(command(15)), flag(), text(), text()};
-      case 27:
+      case 23:
+        return PutReferrer{std::get<PutManifest>(command(12)), flag(), text(), text()};
+      case 24:
         return IndexReferrers{repository()};
-      case 28:
+      case 25:
         return ArriveIn{{digest(), push(), time()}, repository(), flag()};
-      case 29:
+      case 26:
         return Mount{digest(), repository()};
-      case 30:
+      case 27:
         return DeleteIn{digest(), repository(), time(), flag()};
-      case 31:
+      case 28:
         return Collect{digest(), task_key(), number(), time(), list([this] { return text(); })};
-      case 33:
+      case 30:
         return Unbacked{digest(), text()};
-      case 34:
+      case 31:
         return NoteElsewhere{repository(), tag(), maybe([this] { return digest(); })};
-      case 35:
+      case 32:
         return StampTag{repository(), tag(), number(), stamp()};
-      case 36:
+      case 33:
         return TakeTag{repository(), tag(), maybe([this] { return digest(); }), version(), stamp(), flag(), tag_tasks(), flag()};
-      case 37:
-        return DeleteTagTold{std::get<DeleteTag>(command(18)), {stamp(), texts()}};
-      case 38:
-        return DeleteManifestTold{std::get<DeleteManifest>(command(17)), {stamp(), texts()}};
-      case 39:
+      case 34:
+        return DeleteTagTold{std::get<DeleteTag>(command(15)), {stamp(), texts()}};
+      case 35:
+        return DeleteManifestTold{std::get<DeleteManifest>(command(14)), {stamp(), texts()}};
+      case 36:
         return ForgetVersion{repository(), tag(), number()};
-      case 40:
+      case 37:
         return Unref{digest(), ref(), time()};
-      case 41:
+      case 38:
         return Enlist{digests(), time(), walk_row()};
-      case 42:
+      case 39:
         return PutSetting{text(), maybe([this] { return text(); }), maybe([this] { return number(); })};
-      case 43:
+      case 40:
         return NotePulled{list([this] { return PulledTag{repository(), tag()}; })};
-      case 44:
+      case 41:
         return Evict{digest(), store(), number(), users(), list([this] { return text(); })};
-      case 45:
+      case 42:
         return ExpireHistory{text(), std::chrono::hours(1)};
-      case 46:
+      case 43:
         return PutTombstone{repository(), maybe([this] { return tag(); }), digest(), {Origin::kRestored, number()}, text(), digest()};
-      case 47:
+      case 44:
         return RaiseRevisions{number()};
-      case 48:
+      case 45:
         return PrependHistory{repository(), tag(), list([this] { return TagHistoryRow{number(), digest(), number(), {TagAction::kPush, number(), text()}, time(), number(), {}}; })};
-      case 49:
+      case 46:
         return CountManifests{{{{repository(), digest()}, {}, {number()}}}, number()};
-      case 50:
+      case 47:
         return NoteManifestsPulled{{{repository(), digest()}}};
-      case 51:
+      case 48:
         return ForgetCached{repository(), digest(), time()};
-      case 52:
+      case 49:
         return RemoveLeftovers{Leftover::kAlias, time(), {text()}, flag()};
-      case 53:
+      case 50:
         return ShortenHold{digest(), time()};
-      case 54:
+      case 51:
         return Disown{digest(), repository()};
-      case 55:
+      case 52:
         return EndAllowance{repository(), {digest()}};
-      case 56:
+      case 53:
         return NoteReferrersCached{repository(), digest()};
       default:
         return PutAlias{digest(), digest(), maybe([this] { return NamedPush{repository(), tags(), text()}; })};
@@ -578,6 +572,7 @@ TEST(Codec, CommandsOfTheFutureAreToldFromMalformedOnes) {
   for (const std::string& known : {std::string(), std::string("\1"), tick, tick + "x", encode(Command(Renew())), std::string("\1\3short")})
     EXPECT_EQ(unknown_command(known), "");
   EXPECT_EQ(unknown_command("\1\x63 and whatever it needs"), "a command of type 99");
+  for (const char retired : {'\4', '\10', '\11'}) EXPECT_NE(unknown_command(std::string{'\1', retired}), "");
   EXPECT_EQ(unknown_command("\2" + tick.substr(1)), "a command of version 2, known is 1");
   EXPECT_EQ(unknown_command("\6" + encode(Command(Retag())).substr(1)), "a command of version 6, known is 5");
 }

@@ -81,8 +81,7 @@ TEST(DeleteIn, GoesOnWhenTheLastReferenceOfOthersGoes) {
   const PushId mark = world.push_blob(kBlob, {1, 2});
   const PushId push = world.push();
   ASSERT_TRUE(world.add_ref(kBlob, kManifest, push, kOther).done());
-  world.now += kMarkTime;
-  world.apply(Expire{kBlob, mark});
+  world.end_mark(kBlob, mark);
   ASSERT_TRUE(erase(world).done());
   ASSERT_TRUE(world.tasks(TaskKind::kCollect).empty());
   world.apply(RemoveRef{kBlob, {kOther, kManifest, push}});
@@ -97,9 +96,7 @@ TEST(DeleteIn, EndsWithWhateverBringsTheBlobIntoTheRepository) {
                                      AddRef{kBlob, {repository(), kManifest, push}}};
   for (const Command& way : ways) {
     World world;
-    const PushId mark = world.push_blob(kBlob, {1, 2});
-    world.now += kMarkTime;
-    world.apply(Expire{kBlob, mark});
+    world.end_mark(kBlob, world.push_blob(kBlob, {1, 2}));
     ASSERT_TRUE(erase(world).done());
     ASSERT_EQ(world.blob(kBlob)->state, BlobState::kCondemned);
     ASSERT_TRUE(world.apply(way).done()) << name(way);

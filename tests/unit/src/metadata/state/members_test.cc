@@ -78,8 +78,8 @@ TEST(Members, StayWhenTheirLastManifestGoes) {
   EXPECT_TRUE(refer(world, kOther).done()) << "it was told that the blob is there";
 }
 
-TEST(Members, AreAllOfABlobFromBeforeVersion2) {
-  World world;  // does what version 1 did
+TEST(Members, AreAllOfABlobWithoutACollectionRow) {
+  World world;  // pushes with Arrive
   world.push_blob(kBlob, {1, 2});
   EXPECT_TRUE(has(world, kOther));
   EXPECT_THAT(world.ask(GetMembers{kBlob}).repositories, IsEmpty());
@@ -91,8 +91,8 @@ TEST(Members, AreAllOfABlobFromBeforeVersion2) {
   EXPECT_TRUE(has(world, kThird));
 }
 
-TEST(Members, OfABlobFromBeforeVersion2AreKnownOnceTheWalkHasComeToBlobs) {
-  World world;  // does what version 1 did
+TEST(Members, OfABlobWithoutACollectionRowAreKnownOnceTheWalkHasComeToBlobs) {
+  World world;  // pushes with Arrive
   world.push_blob(kBlob, {1, 2});
   const PushId push = world.push();
   ASSERT_TRUE(world.add_ref(kBlob, kManifest, push, kOther).done());
@@ -120,7 +120,7 @@ TEST(Members, GoWithTheBlob) {
   const PushId push = world.push();
   ASSERT_TRUE(world.apply(ArriveIn{{kBlob, push}, kOther}).done());
   world.now += kMarkTime;
-  ASSERT_TRUE(world.apply(Expire{kBlob, push}).done());
+  ASSERT_TRUE(world.collect(kBlob).done());
   ASSERT_FALSE(world.blob(kBlob));
   world.push_blob(kBlob, {1, 2});
   EXPECT_FALSE(has(world, kOther));

@@ -242,24 +242,14 @@ class Head final : public Actor {
   bool renewed_ = false;
 };
 
-/// Expires what is due, condemns, deletes: each if apply lets it.
+/// Runs the blob's collect task twice, due or not: apply decides whether it condemns or deletes.
 class Collector final : public Actor {
  public:
   explicit Collector(Digest of) : of_(of) {}
   void step(Sim& sim) override {
-    switch (phase_++) {
-      case 0:
-        for (const NamedMark& mark : sim.world.ask(GetBlob{of_, false}).marks) {
-          if (mark.row.deadline <= sim.world.now) sim.send(*this, Expire{of_, mark.push});
-        }
-        return;
-      case 1:
-        return sim.send(*this, Condemn{of_});
-      case 2:
-        return sim.send(*this, Delete{of_});
-      default:
-        done = true;
-    }
+    const auto command = sim.world.collect_command(of_);
+    if (command && phase_++ < 2) return sim.send(*this, *command);
+    done = true;
   }
 
  private:
@@ -646,7 +636,7 @@ TEST_P(Without, SomeSeedBreaksAnInvariant) {
   FAIL() << "not noticed";
 }
 
-// Not among them: marks_hold_off_condemn, which shows only where a mark lasts longer than a grace, and
+// Not among them: collect_spares_marked, which shows only where a mark lasts longer than a grace, and
 // generation_never_repeats, whose shortest trace has 26 steps. Both have their fixed schedule.
 INSTANTIATE_TEST_SUITE_P(
     Model, Without,
@@ -657,7 +647,6 @@ INSTANTIATE_TEST_SUITE_P(
                     Mutant{"LeaveKeepsLastHolder", &Rules::leave_keeps_last_holder},
                     Mutant{"ArriveRevives", &Rules::arrive_revives},
                     Mutant{"AddRefNeedsRecord", &Rules::add_ref_needs_record},
-                    Mutant{"RefsHoldOffCondemn", &Rules::refs_hold_off_condemn},
                     Mutant{"SecondGrace", &Rules::second_grace}, Mutant{"RenewRevives", &Rules::renew_revives},
                     Mutant{"PutRefusesOldPush", &Rules::put_refuses_old_push},
                     Mutant{"RemoveRefNamesPush", &Rules::remove_ref_names_push},

@@ -22,16 +22,13 @@ void PrintTo(const Row& row, std::ostream* out) { *out << row.name; }
 
 // A live blob on stores 1 and 2 whose mark has been expired.
 std::uint64_t settled(World& world, const Digest& of = kBlob) {
-  const PushId id = world.push_blob(of, {1, 2});
-  world.now += kMarkTime;
-  world.apply(Expire{of, id});
+  world.end_mark(of, world.push_blob(of, {1, 2}));
   return world.blob(of)->generation;
 }
 
 std::uint64_t condemned(World& world) {
-  const std::uint64_t generation = settled(world);
-  world.apply(Condemn{kBlob});
-  return generation;
+  world.push_condemned(kBlob);
+  return world.blob(kBlob)->generation;
 }
 
 void image(World& world) {
@@ -58,10 +55,11 @@ const std::vector<Row> kRows{
      }},
     {"CommitAfterItsMarkExpired", Refusal::kNoMark,
      [](World& w) -> Command {
+       w.collects = true;
        const PushId id = w.push();
        const std::uint64_t generation = w.arrive(kBlob, id);
        w.now += kMarkTime;
-       w.apply(Expire{kBlob, id});
+       w.collect(kBlob);
        return Commit{kBlob, id, generation, {holder(1)}, metainfo(kBlob), 2, {}, kMarkTime};
      }},
     {"CommitWithAnOldGeneration", Refusal::kWrongGeneration,
@@ -97,17 +95,6 @@ const std::vector<Row> kRows{
        settled(w);
        return Renew{kBlob};
      }},
-    {"ExpireBeforeTheDeadline", Refusal::kMarkNotDue,
-     [](World& w) -> Command {
-       const PushId id = w.push_blob(kBlob, {1, 2});
-       w.now += kMarkTime - 1ns;
-       return Expire{kBlob, id};
-     }},
-    {"ExpireWithoutAMark", Refusal::kNoMark,
-     [](World& w) -> Command {
-       settled(w);
-       return Expire{kBlob, w.push()};
-     }},
     {"AddRefWithoutARecord", Refusal::kNoRecord,
      [](World& w) -> Command { return AddRef{kBlob, {repository(), kManifest, w.push()}}; }},
     {"AddRefWhileArriving", Refusal::kWrongState,
@@ -115,40 +102,20 @@ const std::vector<Row> kRows{
        w.arrive(kBlob, w.push());
        return AddRef{kBlob, {repository(), kManifest, w.push()}};
      }},
-    {"CondemnWithoutARecord", Refusal::kNoRecord, [](World&) -> Command { return Condemn{kBlob}; }},
-    {"CondemnWhileArriving", Refusal::kWrongState,
-     [](World& w) -> Command {
-       w.arrive(kBlob, w.push());
-       return Condemn{kBlob};
-     }},
-    {"CondemnTwice", Refusal::kWrongState,
+    {"CollectOfABlobThatWent", Refusal::kNoTask,
      [](World& w) -> Command {
        condemned(w);
-       return Condemn{kBlob};
+       w.now += kGrace;
+       const Collect command = w.collect_command(kBlob).value();
+       w.apply(command);
+       return command;
      }},
-    {"CondemnWithAReference", Refusal::kReferenced,
+    {"ForgetCachedOfAManifestInUse", Refusal::kGraceNotOver,
      [](World& w) -> Command {
-       settled(w);
-       w.add_ref(kBlob, kManifest, w.push());
-       return Condemn{kBlob};
-     }},
-    {"CondemnWithAMarkThatIsPastItsDeadline", Refusal::kMarked,
-     [](World& w) -> Command {
-       w.push_blob(kBlob, {1, 2});
-       w.now += 2 * kMarkTime;
-       return Condemn{kBlob};
-     }},
-    {"DeleteWithoutARecord", Refusal::kNoRecord, [](World&) -> Command { return Delete{kBlob}; }},
-    {"DeleteOfALiveBlob", Refusal::kWrongState,
-     [](World& w) -> Command {
-       settled(w);
-       return Delete{kBlob};
-     }},
-    {"DeleteBeforeTheSecondGraceIsOver", Refusal::kGraceNotOver,
-     [](World& w) -> Command {
-       condemned(w);
-       w.now += kGrace - 1ns;
-       return Delete{kBlob};
+       PutManifest put = w.put_command(kManifest, {}, w.push(), {});
+       put.provenance.origin = Origin::kCached;
+       w.apply(put);
+       return ForgetCached{repository(), kManifest, 1h};
      }},
     {"DeleteBlobWithoutARecord", Refusal::kNoRecord, [](World&) -> Command { return DeleteBlob{kBlob}; }},
     {"DeleteBlobWithAReference", Refusal::kReferenced,
@@ -432,6 +399,7 @@ TEST(Refusal, EachOneThatApplyCanGiveIsInTheTable) {
   for (const Row& row : kRows) seen.insert(row.refusal);
   for (int i = 1; i <= static_cast<int>(Refusal::kNoTombstone); ++i) {
     if (static_cast<Refusal>(i) == Refusal::kWrongShard) continue;  // below: it takes two shards
+    if (static_cast<Refusal>(i) == Refusal::kMarkNotDue) continue;  // no command gives it
     EXPECT_TRUE(seen.contains(static_cast<Refusal>(i))) << name(static_cast<Refusal>(i));
   }
 }

@@ -82,16 +82,11 @@ Command commit_of(const PushId& push, std::uint64_t generation, const std::vecto
   return Commit{kBlob, push, generation, holders, metainfo(kBlob), 2, {}, kMarkTime};
 }
 
-void settle(World& world, const Digest& of, const PushId& push) {
+// A live blob whose mark has run out. Its task has not looked at it yet.
+void push_settled(World& world, const Digest& of) {
+  world.collects = true;
+  world.push_blob(of, {1, 2});
   world.now += kMarkTime;
-  world.apply(Expire{of, push});
-}
-
-// Everything that holds the blob goes, and a full grace passes.
-void delete_settled(World& world) {
-  world.apply(Condemn{kBlob});
-  world.now += kGrace;
-  world.apply(Delete{kBlob});
 }
 
 using Schedule = std::function<std::string(const Rules&, const Manners&)>;
@@ -126,11 +121,13 @@ std::string scrub_while_arriving(const Rules& rules, const Manners& manners) {
 std::string late_commit_after_its_mark(const Rules& rules, const Manners& manners) {
   World world(rules);
   Stores stores(world, manners);
+  world.collects = true;
   const PushId push = world.push();
   const std::uint64_t generation = world.arrive(kBlob, push);
   stores.place(1, kBlob);
   stores.place(2, kBlob);
-  settle(world, kBlob, push);
+  world.now += kMarkTime;
+  world.collect(kBlob);
   stores.scrub_at_once(1, kBlob);
   world.apply(commit_of(push, generation, {1, 2}));
   return world.broken();
@@ -165,13 +162,14 @@ std::string late_enter_after_crash_and_leave(const Rules& rules, const Manners& 
 std::string late_enter_across_delete_and_new_push(const Rules& rules, const Manners& manners) {
   World world(rules);
   Stores stores(world, manners);
-  const PushId first = world.push_blob(kBlob, {1, 2});
+  push_settled(world, kBlob);
   stores.lock(3, kBlob);
   const Command under_way = Enter{kBlob, holder(3), world.blob(kBlob)->generation};
   world.place(3, kBlob);
   stores.crash(3);
-  settle(world, kBlob, first);
-  delete_settled(world);
+  world.collect(kBlob);
+  world.now += kGrace;
+  world.collect(kBlob);
   for (const int i : {1, 2, 3}) stores.scrub_at_once(i, kBlob);
   world.push_blob(kBlob, {1, 2});
   world.apply(under_way);
@@ -227,60 +225,61 @@ std::string last_holder_leaves(const Rules& rules, const Manners&) {
 
 std::string head_at_half_a_grace(const Rules& rules, const Manners& manners) {
   World world(rules);
-  settle(world, kBlob, world.push_blob(kBlob, {1, 2}));
-  world.apply(Condemn{kBlob});
+  push_settled(world, kBlob);
+  world.collect(kBlob);
   world.now += kGrace / 2;
   if (manners.head_renews && world.blob(kBlob)->state == BlobState::kCondemned) world.apply(Renew{kBlob});
   world.promise(kBlob, world.now + kGrace);
   world.now += kGrace / 2;
-  world.apply(Delete{kBlob});
+  world.collect(kBlob);
   return world.broken();
 }
 
 std::string delete_at_once_after_a_head(const Rules& rules, const Manners&) {
   World world(rules);
-  settle(world, kBlob, world.push_blob(kBlob, {1, 2}));
+  push_settled(world, kBlob);
   world.promise(kBlob, world.now + kGrace);  // live: nothing is written
-  world.apply(Condemn{kBlob});
-  world.apply(Delete{kBlob});
+  world.collect(kBlob);
+  world.collect(kBlob);
   return world.broken();
 }
 
 std::string condemned_during_an_upload(const Rules& rules, const Manners&) {
   World world(rules);
+  world.collects = true;
   world.push_blob(kBlob, {1, 2});
   world.promise(kBlob, world.now + 2 * kMarkTime);  // a deadline longer than the grace
-  world.apply(Condemn{kBlob});
+  world.collect(kBlob);
   world.now += kGrace;
-  world.apply(Delete{kBlob});
+  world.collect(kBlob);
   return world.broken();
 }
 
 std::string condemned_before_a_put(const Rules& rules, const Manners&) {
   World world(rules);
-  settle(world, kBlob, world.push_blob(kBlob, {1, 2}));
-  settle(world, kManifest, world.push_blob(kManifest, {1, 2}));
+  push_settled(world, kBlob);
+  push_settled(world, kManifest);
   const PushId push = world.push();
   world.add_ref(kBlob, kManifest, push);
   world.add_ref(kManifest, kManifest, push);
-  world.apply(Condemn{kBlob});
+  world.collect(kBlob);
   world.apply(world.put_command(kManifest, {kBlob}, push));
   return world.broken();
 }
 
 std::string reference_to_a_condemned_blob(const Rules& rules, const Manners&) {
   World world(rules);
-  settle(world, kBlob, world.push_blob(kBlob, {1, 2}));
+  push_settled(world, kBlob);
   world.promise(kBlob, world.now + kGrace);  // a HEAD
-  world.apply(Condemn{kBlob});
+  world.collect(kBlob);
   return world.add_ref(kBlob, kManifest, world.push()).done() ? ""
                                                               : "I7: a reference was refused within a grace of a HEAD";
 }
 
 std::string upload_of_a_condemned_blob(const Rules& rules, const Manners&) {
   World world(rules);
-  settle(world, kBlob, world.push_blob(kBlob, {1, 2}));
-  world.apply(Condemn{kBlob});
+  push_settled(world, kBlob);
+  world.collect(kBlob);
   const PushId push = world.push();
   const Outcome arrived = world.apply(Arrive{kBlob, push});
   return world.apply(commit_of(push, arrived.blob->generation, {1, 2})).done() ? "" : "L2: a fresh push is refused";
@@ -417,8 +416,8 @@ const std::vector<Row> kRows{
     {"HeadAtHalfAGrace", head_at_half_a_grace, {}, {&Manners::head_renews}},
     {"RenewThatDoesNothing", head_at_half_a_grace, {&Rules::renew_revives}, {}},
     {"DeleteAtOnceAfterAHead", delete_at_once_after_a_head, {&Rules::second_grace}, {}},
-    {"CondemnedDuringAnUpload", condemned_during_an_upload, {&Rules::marks_hold_off_condemn}, {}},
-    {"CondemnedBeforeAPut", condemned_before_a_put, {&Rules::refs_hold_off_condemn}, {}},
+    {"CondemnedDuringAnUpload", condemned_during_an_upload, {&Rules::collect_spares_marked}, {}},
+    {"CondemnedBeforeAPut", condemned_before_a_put, {&Rules::delete_spares_others}, {}},
     {"ReferenceToACondemnedBlob", reference_to_a_condemned_blob, {&Rules::add_ref_revives}, {}},
     {"UploadOfACondemnedBlob", upload_of_a_condemned_blob, {&Rules::arrive_revives}, {}},
     {"ReferenceToNothing", reference_to_nothing, {&Rules::add_ref_needs_record}, {}},

@@ -91,6 +91,26 @@ class World {
     commit(of, id, generation, std::move(holders));
     return id;
   }
+  /// The push's mark runs out, and cleanup removes it. The blob stays live.
+  Outcome end_mark(const Digest& of, const PushId& id) {
+    now += kMarkTime;
+    return apply(RemoveLeftovers{Leftover::kMark, Duration::zero(), {kMarks.key(shard, {of, id})}});
+  }
+  /// What the blob's collect task proposes, due or not. None: it has no such task.
+  std::optional<Collect> collect_command(const Digest& of) const {
+    for (const Task& task : tasks(TaskKind::kCollect)) {
+      if (task.row.digest == of) return Collect{of, task.key, task.row.revision, kGrace};
+    }
+    return std::nullopt;
+  }
+  Outcome collect(const Digest& of) { return apply(collect_command(of).value()); }
+  /// A whole push that no manifest follows, until its task has condemned the blob.
+  void push_condemned(const Digest& of) {
+    collects = true;
+    push_blob(of, {1, 2});
+    now += kMarkTime;
+    collect(of);
+  }
   Outcome add_ref(const Digest& of, const Digest& manifest, const PushId& id, const Repository& in = repository()) {
     return apply(AddRef{of, {in, manifest, id}});
   }
@@ -141,7 +161,7 @@ class World {
   std::uint64_t random = 0;
   std::uint64_t changes = 0;  // of rows, files and promises: nothing can have broken without one
   Duration now = 1s;
-  bool collects = false;  // every push is one of version 2: then nothing may stay that nothing needs
+  bool collects = false;  // every push begins with ArriveIn: then nothing may stay that nothing needs
   std::set<std::pair<int, Digest>> files;
   std::set<int> retired;  // stores whose disk is gone
   std::vector<std::pair<Digest, Duration>> promises;
