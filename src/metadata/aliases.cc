@@ -42,20 +42,15 @@ net::Task<std::vector<DigestName>> with_others(Client& client, const std::vector
 
 net::Task<Digest> content_of(Client& client, DigestName name) {
   if (const auto digest = name.sha256()) co_return *digest;
-  if (client.knows_sha512()) {
-    // What some replica shows is right for ever.
-    const auto near = co_await ask(client, name.key(), Read::kLocal);
-    if (near && *near) co_return **near;
-    KR_CO_TRY(const auto found, co_await ask(client, name.key(), Read::kLinearizable));
-    if (found) co_return *found;
-  }
+  // What some replica shows is right for ever.
+  const auto near = co_await ask(client, name.key(), Read::kLocal);
+  if (near && *near) co_return **near;
+  KR_CO_TRY(const auto found, co_await ask(client, name.key(), Read::kLinearizable));
+  if (found) co_return *found;
   co_return fail(Code::kNotFound, "no content has the digest {}", name.str());
 }
 
 net::Task<> put_alias(Client& client, DigestName name, Digest content) {
-  if (!client.knows_sha512())
-    co_return fail(Code::kInvalidArgument, "{}: SHA-512 digests require cluster version 2; run `kraken rollout finish`",
-                   name.str());
   state::PutAlias command{name.key(), content, std::nullopt};
   KR_CO_TRY(const auto outcome, co_await client.propose(command));
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, name.str()));

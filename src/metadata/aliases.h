@@ -1,7 +1,7 @@
 #pragma once
 // Content that clients name by its SHA-512 (DigestName). It is stored under its SHA-256; the replicated rows say which
 // one a name stands for. That is a fact about content, so it is never wrong, and says nothing of whether the content is
-// there. Since version 2 of the cluster: until then nothing is known by such a name. Threads: any loop.
+// there. Threads: any loop.
 
 #include <vector>
 
@@ -13,7 +13,7 @@ namespace kraken::metadata {
 
 /// The SHA-256 that the name stands for, which may be itself. kNotFound: nothing was ever pushed by it.
 net::Task<Digest> content_of(Client& client, DigestName name);
-/// REQUIRES: both are of the same bytes. kInvalidArgument before version 2.
+/// REQUIRES: both are of the same bytes.
 net::Task<> put_alias(Client& client, DigestName name, Digest content);
 /// Gives the SHA-256 to what a manifest of the repository names otherwise, each digest once. Where one of the names
 /// stands for nothing, returns all references that are not there; images that the repository's indexes may lack are

@@ -19,8 +19,8 @@ struct ImportedList {
   std::optional<Duration> stale_age = {};  // the backend gave it so long ago, and none since
 };
 
-/// The catalog's port to the backends. A backend's failure is kUnavailable. Before cluster version 3, nothing is
-/// committed. An import of a whole list is kPending after three seconds, and continues.
+/// The catalog's port to the backends. A backend's failure is kUnavailable. An import of a whole list is kPending after
+/// three seconds, and continues.
 class Importer {
  public:
   virtual ~Importer() = default;

@@ -36,14 +36,10 @@ PushId Client::new_push(Duration repository_time) const { return {repository_tim
 
 // ---- the two ways in
 
-Result<> Client::require_version(std::uint32_t version, std::string_view operation) const {
-  if (version == 1 || knows(version)) return {};  // most proposals need not look up the cluster version
-  return fail(Code::kUnavailable, "{} requires cluster version {}; upgrade every node, then run `kraken rollout finish`",
-              operation, version);
-}
-
-net::Task<state::Outcome> Client::submit(std::optional<ShardId> shard, std::string_view name, std::uint32_t since, std::string command) {
-  KR_CO_CHECK(require_version(since, name));
+net::Task<state::Outcome> Client::submit(std::optional<ShardId> shard, std::string_view name, bool is_new, std::string command) {
+  if (options_.may_propose) KR_CO_CHECK(options_.may_propose());
+  if (is_new && !is_upgrade_finished())
+    co_return fail(Code::kUnavailable, "{} is unavailable until the upgrade is finished; upgrade every node, then run `kraken rollout finish`", name);
   if (!shard) co_return fail(Code::kInternal, "{}: the command needs an explicit shard", name);
   KR_CO_TRY(const std::string result, co_await port_.propose(*shard, std::move(command), options_.write_deadline));
   co_return state::decode_outcome(result);
@@ -57,22 +53,11 @@ net::Task<std::string> Client::query(ShardId shard, std::string query, Read read
 
 namespace {
 
-/// The question for a tag, of which nodes of version 1 know the first alone.
-std::string tag_question(bool knows_names, Repository repository, TagName tag) {
-  if (!knows_names) return state::codec::encode_message(state::GetTag{std::move(repository), std::move(tag)});
-  return state::codec::encode_message(state::GetPushedTag{std::move(repository), std::move(tag)});
-}
-
 Result<TagFound> tag_found(std::string_view bytes) {
+  KR_TRY(auto answer, answer_in<state::PushedTagAnswer>(bytes));
   TagFound found;
-  state::TagAnswer answer;
-  if (auto named = state::codec::decode_message<state::PushedTagAnswer>(bytes)) {
-    if (!named->pushed_as.empty()) {
-      KR_TRY(found.pushed_as, DigestName::parse(named->pushed_as));
-    }
-    answer = std::move(*named);
-  } else {
-    KR_TRY(answer, answer_in<state::TagAnswer>(bytes));
+  if (!answer.pushed_as.empty()) {
+    KR_TRY(found.pushed_as, DigestName::parse(answer.pushed_as));
   }
   if (answer.row && answer.row->tombstone)
     found.tombstone = true;
@@ -85,14 +70,14 @@ Result<TagFound> tag_found(std::string_view bytes) {
 
 net::Task<TagFound> Client::get_tag(Repository repository, TagName tag, Read read) {
   const ShardId shard = shards_.of(repository);
-  std::string question = tag_question(knows_sha512(), std::move(repository), std::move(tag));
+  std::string question = state::codec::encode_message(state::GetPushedTag{std::move(repository), std::move(tag)});
   KR_CO_TRY(auto answer, co_await query(shard, std::move(question), read));
   co_return tag_found(answer);
 }
 
 net::Task<StaleTag> Client::get_tag_stale(Repository repository, TagName tag) {
   const ShardId shard = shards_.of(repository);
-  std::string bytes = tag_question(knows_sha512(), std::move(repository), std::move(tag));
+  std::string bytes = state::codec::encode_message(state::GetPushedTag{std::move(repository), std::move(tag)});
   KR_CO_TRY(auto stale, co_await port_.query_stale(shard, std::move(bytes), options_.read_deadline));
   StaleTag tagged;
   KR_CO_TRY(tagged.found, tag_found(stale.result));
@@ -102,8 +87,7 @@ net::Task<StaleTag> Client::get_tag_stale(Repository repository, TagName tag) {
 
 TagTasks Client::tasks_of(const Repository& repository, const std::vector<TagName>& tags) const {
   TagTasks tasks;
-  // Nodes of version 1 have no task for a manifest without tags.
-  tasks.write_back = tags.empty() ? knows(2) && backing(repository, std::nullopt).writes
+  tasks.write_back = tags.empty() ? backing(repository, std::nullopt).writes
                                   : std::ranges::any_of(tags, [&](const TagName& tag) { return backing(repository, tag).writes; });
   return tasks;
 }
@@ -119,13 +103,13 @@ PushStamp Client::here() const {
 }
 
 Provenance Client::local_change() const {
-  if (options_.clock == nullptr || !records_origins()) return {};
+  if (options_.clock == nullptr) return {};
   const auto time_ms = options_.clock->wall().time_since_epoch() / std::chrono::milliseconds(1);
   return {Origin::kPushed, static_cast<std::uint64_t>(std::max<std::int64_t>(time_ms, 0))};
 }
 
 Provenance Client::replicated_change(std::uint64_t time_ms) const {
-  if (options_.clock == nullptr || !records_origins()) return {};
+  if (options_.clock == nullptr) return {};
   return {Origin::kReplicated, time_ms > PushStamp::kUnknownTime ? time_ms : 0};
 }
 
@@ -138,8 +122,8 @@ state::TagChange Client::tag_change(TagAction usual, const RequestInfo& request)
 template <class Delete>
 net::Task<state::Outcome> Client::propose_deletion(Delete command, std::string reference, RequestInfo request) {
   command.change = tag_change(TagAction::kDelete, request);
-  if constexpr (std::same_as<Delete, state::DeleteManifest>) command.releases = command.releases && knows(6) && quota_of(command.repository) != nullptr;
-  if (!options_.remotes || !keeps_versions()) return propose(command);
+  if constexpr (std::same_as<Delete, state::DeleteManifest>) command.releases = command.releases && quota_of(command.repository) != nullptr;
+  if (!options_.remotes) return propose(command);
   constexpr bool kIsTag = std::same_as<Delete, state::DeleteTag>;
   // With a manifest go its tags, whose names only the entry knows: whoever runs a task sees whether it is the remote's.
   const bool is_for_all = !kIsTag || names_subject(reference);
@@ -238,7 +222,6 @@ net::Task<> Client::clear_tombstone(Repository repository, TagName tag, std::uin
 net::Task<std::vector<std::string>> Client::list_tombstones(Repository repository, std::string after,
                                                             std::string until) {
   std::vector<std::string> names;
-  if (!notes_backends()) co_return names;
   const ShardId shard = shards_.of(repository);
   state::ListTombstones question{std::move(repository), std::move(after), std::move(until)};
   KR_CO_TRY(const auto answer, co_await ask(shard, std::move(question), Read::kLinearizable));
@@ -247,31 +230,20 @@ net::Task<std::vector<std::string>> Client::list_tombstones(Repository repositor
 }
 
 net::Task<std::optional<Digest>> Client::get_elsewhere(Repository repository, TagName tag) {
-  if (!notes_backends()) co_return std::nullopt;
   const ShardId shard = shards_.of(repository);
   state::GetElsewhere question{std::move(repository), std::move(tag)};
   KR_CO_TRY(const auto answer, co_await ask(shard, std::move(question), Read::kLocal));
   co_return answer.row ? std::optional(answer.row->digest) : std::nullopt;
 }
 
-net::Task<> Client::note_elsewhere(Repository repository, TagName tag, std::optional<Digest> names) {
-  if (!notes_backends()) co_return Result<>();
-  state::NoteElsewhere command{std::move(repository), std::move(tag), names};
-  KR_CO_TRY(const auto outcome, co_await propose(command));
-  if (outcome.done()) co_return Result<>();
-  co_return std::unexpected(state::error_of(outcome, "caching of a backend's tag"));
-}
-
 net::Task<std::uint32_t> Client::delete_manifest(Repository repository, Digest manifest, bool tombstone, RequestInfo request, bool releases) {
   tombstone = tombstone || backing(repository, std::nullopt).hides;
   const std::string what = fmt::format("delete of manifest {}@{}", repository.str(), manifest.str());
   KR_CO_CHECK(co_await prepare_manifest_delete(*this, repository, manifest));
-  if (lists_referrers()) {
-    // An index that was pushed before version 2 keeps what it lists once it has its rows.
-    state::ListReferrers question{repository, manifest, std::nullopt, 1};
-    KR_CO_TRY(const auto seen, co_await ask(shards_.of(repository), std::move(question), Read::kLinearizable));
-    if (!seen.indexed) KR_CO_CHECK(co_await index_referrers(repository));
-  }
+  // An index that was stored without `listed` rows keeps what it lists once it has them.
+  state::ListReferrers question{repository, manifest, std::nullopt, 1};
+  KR_CO_TRY(const auto seen, co_await ask(shards_.of(repository), std::move(question), Read::kLinearizable));
+  if (!seen.indexed) KR_CO_CHECK(co_await index_referrers(repository));
   KR_CO_TRY(auto tags, co_await tags_that_may_go(*this, repository, manifest));
   state::DeleteManifest command{repository, manifest, false, tombstone, {.tags = std::move(tags), .remember = remembers()}, local_change()};
   command.releases = releases;

@@ -62,9 +62,11 @@ struct ClientOptions {
   Duration read_deadline = std::chrono::seconds(6);
   Duration write_deadline = std::chrono::seconds(10);
   /// 64 random bits for push ids; empty: the kernel's.
-  std::function<std::uint64_t()> random;
-  /// The version in force in the cluster: no command of a later one is proposed. Empty: the newest.
-  std::function<std::uint32_t()> version;
+  std::function<std::uint64_t()> random = {};
+  /// Asked before each proposal, which fails with its error. Empty: yes.
+  std::function<Result<>()> may_propose = {};
+  /// See Client::is_upgrade_finished. Empty: yes.
+  std::function<bool()> is_upgrade_finished = {};
   /// Whether a quorum was lost for good, so that references may be gone whose manifests are there: then nothing is deleted because nothing
   /// refers to it. Empty: no.
   std::function<bool()> references_lost = {};
@@ -180,6 +182,8 @@ class Client {
   void set_quotas(QuotaPort* quotas) { options_.quotas = quotas; }
   /// Null unless a quota covers the repository.
   QuotaPort* quota_of(const Repository& repository) const;
+  /// Whether every node knows what is marked as new (state/wire.h). Features ask nothing else about versions.
+  bool is_upgrade_finished() const { return !options_.is_upgrade_finished || options_.is_upgrade_finished(); }
 
   // ---- tags and manifests
   net::Task<TagFound> get_tag(Repository repository, TagName tag, Read read = Read::kLinearizable);
@@ -193,7 +197,6 @@ class Client {
   net::Task<std::vector<std::string>> list_tombstones(Repository repository, std::string after, std::string until);
   /// What a backend last said of a tag that the cluster does not have, as some replica knows it; none: nothing is known, or there is none.
   net::Task<std::optional<Digest>> get_elsewhere(Repository repository, TagName tag);
-  net::Task<> note_elsewhere(Repository repository, TagName tag, std::optional<Digest> names);
   /// At most `limit` (and state::kPageMax) after `after`, "" for the first.
   net::Task<TagsPage> list_tags(Repository repository, std::string after, std::uint32_t limit);
   /// Repositories that have a tag, of all shards, merged. kUnavailable if any shard does not answer.
@@ -208,42 +211,27 @@ class Client {
   /// The tasks of a push with these tags; those for other clusters are added by remotes_of.
   TagTasks tasks_of(const Repository& repository, const std::vector<TagName>& tags) const;
   std::vector<std::string> remotes_of(const Change& change) const;
-  /// Whether tags have versions, by which clusters agree: since version 2 of the cluster.
-  bool keeps_versions() const { return supports(state::TakeTag::kWire); }
   /// This cluster, now.
   PushStamp here() const;
-  /// Whether rows record their origin, and content from backends gets rows: since version 3 of the cluster.
-  bool records_origins() const { return knows(3); }
-  /// For a client's push or delete that happens now. Empty before version 3.
+  /// For a client's push or delete that happens now. Empty without a clock.
   Provenance local_change() const;
-  /// For one that another cluster made at `time_ms`. Empty before version 3.
+  /// For one that another cluster made at `time_ms`. Empty without a clock.
   Provenance replicated_change(std::uint64_t time_ms) const;
-  /// For the history of a tag that changes now. `usual` applies unless the request has an action. Empty before version 3.
+  /// For the history of a tag that changes now. `usual` applies unless the request has an action. Empty without a clock.
   state::TagChange tag_change(TagAction usual, const RequestInfo& request = {}) const;
   bool references_lost() const { return options_.references_lost && options_.references_lost(); }
   ClientOptions::Pauses pauses() const { return options_.pauses ? options_.pauses() : ClientOptions::Pauses{}; }
-  /// Whether referrers have rows and lists: since version 2 of the cluster.
-  bool lists_referrers() const { return supports(state::PutReferrer::kWire); }
-  /// Whether blobs' records name backends: the same.
-  bool notes_backends() const { return supports(state::Unbacked::kWire); }
-  /// Whether a repository has only what was pushed or mounted there: with that option, since version 2 of the cluster.
-  bool members_only() const { return options_.members_only && supports(state::GetBlobIn::kWire); }
-  /// Whether a write can be refused where it would move a tag: the same.
-  bool keeps_tags() const { return knows(2); }
-  /// Whether there are settings that all nodes know (settings.h), and tags know when they were pulled: the same.
-  bool keeps_settings() const { return supports(state::PutSetting::kWire); }
+  /// Whether a repository has only what was pushed or mounted there.
+  bool members_only() const { return options_.members_only; }
   Settings settings();
-  bool notes_pulls() const { return supports(state::NotePulled::kWire); }
-  /// Whether content can be named by its SHA-512 (aliases.h): the same.
-  bool knows_sha512() const { return supports(state::PutAlias::kWire); }
   /// A page of them, in order of digest.
   net::Task<state::ReferrersAnswer> list_referrers(Repository repository, Digest subject, std::optional<Digest> after);
-  /// Gives rows to those that were pushed before version 2, a thousand manifests at a time.
+  /// Gives rows to the referrers and indexes that lack them, a thousand manifests at a time.
   net::Task<> index_referrers(Repository repository);
   /// Removes the manifest and the tags that name it; how many tags. kNotFound. kDenied: one of them is protected.
   /// `releases`: under a quota, an index takes along what only it lists.
   net::Task<std::uint32_t> delete_manifest(Repository repository, Digest manifest, bool tombstone = false, RequestInfo request = {}, bool releases = true);
-  /// Unless a tag names it, an index lists it, or its subject is there. Whether it went. Since version 2 of the cluster.
+  /// Unless a tag names it, an index lists it, or its subject is there. Whether it went.
   net::Task<bool> delete_unneeded(Repository repository, Digest manifest, bool releases = true);
 
   // ---- blobs
@@ -256,9 +244,9 @@ class Client {
   net::Task<BlobRow> touch_in(Repository repository, Digest digest);
   /// The repository takes a blob that is there, whoever has it. kNotFound: it is not.
   net::Task<BlobRow> mount(Repository repository, Digest digest);
-  /// Some that have it: state::kMembersShown at most. None are known of a blob from before version 2.
+  /// Some that have it: state::kMembersShown at most. A blob that every repository has may have none.
   net::Task<std::vector<Repository>> get_members(Digest digest);
-  /// See state::GetBlobUsers. Before version 3: at most state::kMembersShown, which all count as having pushed it.
+  /// See state::GetBlobUsers.
   net::Task<std::vector<state::BlobUser>> get_users(Digest digest, Repository from = {}, bool first_only = false);
   /// From a replica where it is there, which is right for ever, else by a linearizable read. kNotFound.
   net::Task<MetaInfo> get_metainfo(Digest digest);
@@ -274,12 +262,11 @@ class Client {
   net::Task<BlobRow> lost(Digest digest, StoreId store, std::uint32_t owners);
   net::Task<BlobRow> suspect(Digest digest, StoreId store);
   net::Task<BlobRow> backed(Digest digest, std::string backend);
-  /// It was found to have the blob no more. Needs version 2, as `backed` does.
+  /// It was found to have the blob no more.
   net::Task<BlobRow> unbacked(Digest digest, std::string backend);
   /// Everywhere and at once. kConflict while it has references or marks. kNotFound.
   net::Task<> delete_blob(Digest digest);
-  /// The repository has it no more. kConflict names the manifest of the repository that needs it. kNotFound: it has none. Before version 2, as
-  /// delete_blob.
+  /// The repository has it no more. kConflict names the manifest of the repository that needs it. kNotFound: it has none.
   net::Task<> delete_blob_in(Repository repository, Digest digest);
   /// This manifest needs it no more. A retry is safe.
   net::Task<> unref(Digest digest, state::RefName ref);
@@ -287,16 +274,10 @@ class Client {
   net::Task<std::optional<BlobRow>> collect(state::Task task, std::optional<Duration> grace = {});
   /// The task that deletes the blob from that backend; none: no delete can take effect there.
   net::Task<std::optional<state::TaskKey>> get_purge(Digest digest, std::string backend);
-  /// Whether repositories have counts, and cached images and leftover rows expire.
-  bool has_upkeep() const { return supports(state::CountManifests::kWire); }
-  /// Whether tasks collect what nothing needs: since version 2 of the cluster.
-  bool collects() const { return supports(state::Collect::kWire); }
-  /// How long what a deleted tag named is remembered: as long as its blobs are there in any case. Zero before version 2.
-  Duration remembers() const { return supports(state::ListDeletedTags::kWire) ? options_.hold + options_.grace : Duration::zero(); }
+  /// How long what a deleted tag named is remembered: as long as its blobs are there in any case.
+  Duration remembers() const { return options_.hold + options_.grace; }
   /// A page of the blobs of a shard that nothing needs.
   net::Task<state::UnneededAnswer> list_unneeded(ShardId shard, state::ListUnneeded query, Read read = Read::kLocal);
-  /// A step of the walk for what version 1 left behind: tasks look at these blobs a hold later. How many were no tasks' yet.
-  net::Task<std::uint32_t> enlist(ShardId shard, std::vector<Digest> digests, state::WalkRow walked);
   /// What keeps it.
   net::Task<state::NeedsAnswer> get_needs(Digest digest);
   net::Task<state::NamesAnswer> get_names(Repository repository, Digest manifest);
@@ -325,7 +306,7 @@ class Client {
 
   // ---- whatever has no name above
   /// A refusal comes back as a value. The shard is the command's own; for commands of any shard, `propose_to`.
-  /// kUnavailable if the command needs a later cluster version.
+  /// kUnavailable if the command, or a field that it uses, is new and the upgrade is not finished.
   /// C is an alternative of state::Command. That variant takes seconds to compile in each file that moves one.
   template <class C>
   net::Task<state::Outcome> propose(const C& command) {
@@ -333,20 +314,14 @@ class Client {
   }
   template <class C>
   net::Task<state::Outcome> propose_to(std::optional<ShardId> shard, const C& command) {
-    return submit(shard, C::kWire.name, state::codec::encoding_of(command).since, state::codec::encode_message(command));
+    return submit(shard, C::kWire.name, state::codec::encoding_of(command).is_new, state::codec::encode_message(command));
   }
   /// Sends an encoded query, for ask() of client_ask.h.
   net::Task<std::string> query(ShardId shard, std::string query, Read read);
-  /// Whether the cluster has that version in force, or a later one.
-  bool knows(std::uint32_t version) const { return !options_.version || options_.version() >= version; }
-  /// Whether every node knows this command or query. For callers that have a fallback.
-  bool supports(const state::Wire& wire) const { return knows(wire.since); }
-  /// kUnavailable, naming the operation and the remedy, while the cluster version is lower.
-  Result<> require_version(std::uint32_t version, std::string_view operation) const;
 
  private:
-  /// Every proposal passes through here, so none reaches a log that an older node cannot read.
-  net::Task<state::Outcome> submit(std::optional<ShardId> shard, std::string_view name, std::uint32_t since, std::string command);
+  /// Every proposal passes through here, so none reaches a log that some node cannot read.
+  net::Task<state::Outcome> submit(std::optional<ShardId> shard, std::string_view name, bool is_new, std::string command);
   /// Proposes the command, as one that other clusters hear of where there are any.
   template <class Delete>
   net::Task<state::Outcome> propose_deletion(Delete command, std::string reference, RequestInfo request = {});

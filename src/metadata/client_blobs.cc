@@ -21,9 +21,8 @@ Result<BlobRow> blob_of(state::Outcome outcome, const std::string& what) {
 net::Task<BlobFound> Client::get_blob(Digest digest, bool with_metainfo, Read read) {
   const ShardId shard = shards_.of(digest);
   // Asked in no repository's name, the row comes without a search for marks and references.
-  auto asking = supports(state::GetBlobIn::kWire) && !with_metainfo
-                    ? ask(shard, state::GetBlobIn{digest, Repository()}, read)
-                    : ask(shard, state::GetBlob{digest, with_metainfo}, read);
+  auto asking = with_metainfo ? ask(shard, state::GetBlob{digest, true}, read)
+                              : ask(shard, state::GetBlobIn{digest, Repository()}, read);
   KR_CO_TRY(auto answer, co_await std::move(asking));
   BlobFound found;
   found.row = std::move(answer.row);
@@ -33,7 +32,6 @@ net::Task<BlobFound> Client::get_blob(Digest digest, bool with_metainfo, Read re
 }
 
 net::Task<BlobFound> Client::get_blob_in(Repository repository, Digest digest, Read read) {
-  if (!supports(state::GetBlobIn::kWire)) co_return co_await get_blob(digest, false, read);
   state::GetBlobIn question{digest, std::move(repository), members_only()};
   KR_CO_TRY(auto answer, co_await ask(shards_.of(digest), std::move(question), read));
   co_return BlobFound{.row = std::move(answer.row), .metainfo = std::nullopt, .now = answer.now};
@@ -61,7 +59,6 @@ net::Task<BlobRow> Client::renew(std::optional<Repository> in, Digest digest) {
 net::Task<BlobRow> Client::mount(Repository repository, Digest digest) {
   KR_CO_TRY(auto found, co_await get_blob_in(repository, digest));
   if (found.readable() && found.row->state == BlobState::kLive) co_return *std::move(found.row);
-  if (!supports(state::Mount::kWire)) co_return co_await touch(digest);
   state::Mount command{digest, std::move(repository)};
   KR_CO_TRY(auto outcome, co_await propose(command));
   if (outcome.refusal == state::Refusal::kWrongState)
@@ -70,23 +67,15 @@ net::Task<BlobRow> Client::mount(Repository repository, Digest digest) {
 }
 
 net::Task<std::vector<Repository>> Client::get_members(Digest digest) {
-  if (!supports(state::GetMembers::kWire)) co_return std::vector<Repository>();
   state::GetMembers question{digest};
   KR_CO_TRY(auto answer, co_await ask(shards_.of(digest), question, Read::kLinearizable));
   co_return std::move(answer.repositories);
 }
 
 net::Task<std::vector<state::BlobUser>> Client::get_users(Digest digest, Repository from, bool first_only) {
-  if (supports(state::GetBlobUsers::kWire)) {
-    state::GetBlobUsers question{digest, std::move(from), first_only && has_upkeep()};
-    KR_CO_TRY(auto answer, co_await ask(shards_.of(digest), std::move(question), Read::kLinearizable));
-    co_return std::move(answer.users);
-  }
-  KR_CO_TRY(const auto members, co_await get_members(digest));
-  std::vector<state::BlobUser> users;
-  for (const Repository& member : members)
-    if (member >= from) users.push_back({member, true});
-  co_return users;
+  state::GetBlobUsers question{digest, std::move(from), first_only};
+  KR_CO_TRY(auto answer, co_await ask(shards_.of(digest), std::move(question), Read::kLinearizable));
+  co_return std::move(answer.users);
 }
 
 net::Task<MetaInfo> Client::get_metainfo(Digest digest) {
@@ -110,10 +99,7 @@ net::Task<BlobRow> Client::arrive(Digest digest, PushId push, std::optional<Repo
   begins.digest = digest;
   begins.push = push;
   begins.mark_for = std::max(options_.hold, kPlacedWithin);
-  auto proposing = supports(state::ArriveIn::kWire)
-                       ? propose(state::ArriveIn{begins, std::move(repository).value_or(Repository()), is_kept,
-                                                 is_charged && supports(state::ListGarbage::kWire)})
-                       : propose(begins);
+  auto proposing = propose(state::ArriveIn{begins, std::move(repository).value_or(Repository()), is_kept, is_charged});
   auto row = co_await blob_after(std::move(proposing), fmt::format("push of {}", digest.str()));
   co_return row;
 }
@@ -176,7 +162,6 @@ net::Task<> Client::delete_blob_in(Repository repository, Digest digest) {
   if (references_lost())
     co_return fail(Code::kUnsupported,
                    "blob deletion is disabled: this cluster recovered from quorum loss, so references may be missing");
-  if (!supports(state::DeleteIn::kWire)) co_return co_await delete_blob(digest);
   const MonotonicTime began = system_clock().monotonic();
   for (Duration pause = std::chrono::milliseconds(5);; pause *= 2) {
     state::DeleteIn command{digest, repository, options_.grace, members_only()};
@@ -198,10 +183,7 @@ net::Task<> Client::delete_blob_in(Repository repository, Digest digest) {
 }
 
 net::Task<> Client::unref(Digest digest, state::RefName ref) {
-  auto proposing = supports(state::Unref::kWire)
-                       ? propose(state::Unref{digest, ref, options_.hold,
-                                              !ref.push.is_import() && supports(state::ListGarbage::kWire)})
-                       : propose(state::RemoveRef{digest, ref});
+  auto proposing = propose(state::Unref{digest, ref, options_.hold, !ref.push.is_import()});
   KR_CO_TRY(const auto outcome, co_await std::move(proposing));
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "removal of a reference"));
   co_return Result<>();
@@ -209,13 +191,6 @@ net::Task<> Client::unref(Digest digest, state::RefName ref) {
 
 net::Task<state::UnneededAnswer> Client::list_unneeded(ShardId shard, state::ListUnneeded query, Read read) {
   co_return co_await ask(shard, std::move(query), read);
-}
-
-net::Task<std::uint32_t> Client::enlist(ShardId shard, std::vector<Digest> digests, state::WalkRow walked) {
-  state::Enlist command{std::move(digests), options_.hold, std::move(walked)};
-  KR_CO_TRY(const auto outcome, co_await propose_to(shard, command));
-  if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "scan for unreferenced blobs"));
-  co_return outcome.removed;
 }
 
 net::Task<state::NeedsAnswer> Client::get_needs(Digest digest) {
@@ -239,7 +214,6 @@ net::Task<std::optional<BlobRow>> Client::collect(state::Task task, std::optiona
 }
 
 net::Task<std::optional<state::TaskKey>> Client::get_purge(Digest digest, std::string backend) {
-  if (!supports(state::GetPurge::kWire)) co_return std::nullopt;
   state::GetPurge question{digest, std::move(backend)};
   KR_CO_TRY(const auto answer, co_await ask(shards_.of(digest), std::move(question), Read::kLinearizable));
   co_return answer.row ? std::optional(answer.row->task) : std::nullopt;

@@ -111,7 +111,6 @@ net::Task<Sha512Names> sha512_names(Client& client, std::string text, std::strin
 }
 
 net::Task<std::vector<state::ShareRow>> shares_of(Client& client, Repository repository, std::vector<Digest> digests) {
-  if (!client.supports(state::GetShares::kWire)) co_return std::vector<state::ShareRow>(digests.size());
   std::vector<state::ShareRow> shares;
   for (auto next = digests.begin(); next != digests.end();) {
     const auto end = std::ranges::next(next, state::kPageMax, digests.end());

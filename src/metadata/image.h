@@ -30,7 +30,8 @@ struct ImageParts {
 net::Task<ImageParts> parts_of(Client& client, Repository repository, Digest root);
 /// The same without importing anything, so that no backend is asked. For whatever removes content.
 net::Task<ImageParts> known_parts_of(Client& client, Repository repository, Digest root);
-/// Imports those manifests of an index that the nodes store and the catalog lacks. Earlier releases served them so.
+/// Imports those manifests of an index that the nodes store and the catalog lacks. Such a blob may have no manifest
+/// row.
 net::Task<> import_stored_parts(Client& client, Repository repository, ManifestRow index);
 
 net::Task<std::vector<Digest>> referrers_of(Client& client, Repository repository, DigestName subject);
@@ -38,7 +39,7 @@ net::Task<std::vector<state::NamedTag>> attached_tags(Client& client, Repository
 /// All tags that start with `prefix`, in byte order.
 net::Task<std::vector<state::NamedTag>> tags_of(Client& client, Repository repository, std::string prefix);
 
-/// What each digest contributes to the repository's usage. All empty before cluster version 6.
+/// What each digest contributes to the repository's usage.
 net::Task<std::vector<state::ShareRow>> shares_of(Client& client, Repository repository, std::vector<Digest> digests);
 
 /// Equal in two clusters that have the same names and digests.

@@ -42,8 +42,7 @@ state::TagTasks tasks_of(const Client& client, const ManifestPush& push) {
     for (std::string& remote : client.remotes_of({.repository = push.repository, .reference = std::move(reference), .has_subject = has_subject, .from = push.from, .request = push.request}))
       if (std::ranges::find(tasks.replicate_to, remote) == tasks.replicate_to.end()) tasks.replicate_to.push_back(std::move(remote));
   };
-  // Nodes of version 1 have no task for a manifest without tags.
-  if (push.tags.empty() && client.keeps_versions()) add(push.manifest.str(), push.subject.has_value());
+  if (push.tags.empty()) add(push.manifest.str(), push.subject.has_value());
   for (const TagName& tag : push.tags) add(tag.str(), push.subject.has_value() || names_subject(tag.str()));
   return tasks;
 }
@@ -66,17 +65,6 @@ net::Task<Tagged> tag_what_is_there(Client& client, const ManifestPush& push) {
   tagged.has_manifest = true;
   tagged.pushed.what = outcome.done() ? ManifestPushed::What::kStored : ManifestPushed::What::kConflict;
   tagged.pushed.tag = std::move(outcome.tag);
-  co_return tagged;
-}
-
-// The same for a push by digest alone, before cluster version 3: nothing is left to do if the row is there.
-net::Task<Tagged> find_what_is_there(Client& client, ManifestPush push) {
-  KR_CO_TRY(const auto found, co_await client.get_manifest(push.repository, push.manifest));
-  Tagged tagged;
-  tagged.has_manifest = found.row && (!found.row->opaque() || push.media_type.empty());
-  if (tagged.has_manifest) co_return tagged;
-  const ShardId shard = client.shards().of(push.repository);
-  KR_CO_TRY(tagged.now, co_await client.tick(shard));
   co_return tagged;
 }
 
@@ -148,11 +136,9 @@ net::Task<state::Outcome> put(Client& client, const ManifestPush& push, PushId i
                        provenance_of(client, push)};
   command.change = client.tag_change(TagAction::kPush, push.request);
   command.admission = admission;
-  if (client.has_upkeep()) {
-    for (const Digest& digest : push.references) command.sizes.push_back(sizes[digest]);
-    command.sizes.push_back(sizes[push.manifest]);
-  }
-  if ((push.subject || Manifest::is_index_type(push.media_type)) && client.lists_referrers()) return client.propose(referrer_of(std::move(command), push));
+  for (const Digest& digest : push.references) command.sizes.push_back(sizes[digest]);
+  command.sizes.push_back(sizes[push.manifest]);
+  if (push.subject || Manifest::is_index_type(push.media_type)) return client.propose(referrer_of(std::move(command), push));
   return client.propose(command);
 }
 
@@ -338,13 +324,13 @@ net::Task<ManifestPushed> store_manifest(Client& client, ManifestPush push, Mani
   const auto& sparse = client.options().sparse_indexes;
   if (!below.missing.empty() && sparse && sparse(push.repository)) leave_out_missing(push, below);
   const bool complete = below.brought.empty() && below.missing.empty();
+  // Retag needs a tag to write, or a push time to renew.
+  const bool may_retag = complete && (!push.tags.empty() || provenance_of(client, push).is_recorded());
 
   for (int tries = 0; tries < kTries; ++tries) {
     Duration now{};
-    if (complete) {
-      const bool only_reads = push.tags.empty() && !provenance_of(client, push).is_recorded();
-      net::Task<Tagged> look = only_reads ? find_what_is_there(client, push) : tag_what_is_there(client, push);
-      KR_CO_TRY(Tagged there, co_await std::move(look));
+    if (may_retag) {
+      KR_CO_TRY(Tagged there, co_await tag_what_is_there(client, push));
       if (there.has_manifest) co_return std::move(there.pushed);
       now = there.now;
     } else {
@@ -376,7 +362,7 @@ net::Task<ManifestPushed> store_manifest(Client& client, ManifestPush push, Mani
       co_return ManifestPushed{ManifestPushed::What::kConflict, {}, std::move(outcome.tag)};
     if (outcome.refusal == Refusal::kExists) co_return std::unexpected(tag_stays(client, push, outcome.detail));
     if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, what));
-    const bool lists_images = client.lists_referrers() && outcome.detail.empty();
+    const bool lists_images = outcome.detail.empty();
     if (!lists_images) KR_CO_CHECK(co_await bring_back(client, std::move(read), push, id));
     co_return ManifestPushed{ManifestPushed::What::kStored, {}, std::move(outcome.tag)};
   }
@@ -386,8 +372,7 @@ net::Task<ManifestPushed> store_manifest(Client& client, ManifestPush push, Mani
 }  // namespace
 
 net::Task<ManifestPushed> push_manifest(Client& client, ManifestPush push, ManifestReader read) {
-  const bool has_allowance = Manifest::is_index_type(push.media_type) && client.quota_of(push.repository) != nullptr &&
-                             client.supports(state::EndAllowance::kWire);
+  const bool has_allowance = Manifest::is_index_type(push.media_type) && client.quota_of(push.repository) != nullptr;
   if (!has_allowance) co_return co_await store_manifest(client, std::move(push), std::move(read));
   const state::EndAllowance end{push.repository, push.references};
   auto pushed = co_await store_manifest(client, std::move(push), std::move(read));
@@ -397,7 +382,6 @@ net::Task<ManifestPushed> push_manifest(Client& client, ManifestPush push, Manif
 }
 
 net::Task<> import_manifest(Client& client, ManifestPush push) {
-  KR_CO_CHECK(client.require_version(3, "importing a manifest"));
   KR_CO_CHECK(check_blocks(client, push.manifest));
   KR_CO_TRY(const Duration now, co_await client.tick(client.shards().of(push.repository)));
   const PushId id = PushId::for_import(now);

@@ -5,9 +5,8 @@
 #include "src/metadata/catalog.h"
 
 namespace kraken::metadata {
-namespace {
 
-std::vector<TagName> that_stay(const Client& client, const ManifestPush& push) {
+std::vector<TagName> kept_tags(const Client& client, const ManifestPush& push) {
   if (push.keep) return push.tags;
   std::vector<TagName> tags;
   std::ranges::copy_if(push.tags, std::back_inserter(tags),
@@ -15,15 +14,9 @@ std::vector<TagName> that_stay(const Client& client, const ManifestPush& push) {
   return tags;
 }
 
-}  // namespace
-
-std::vector<TagName> kept_tags(const Client& client, const ManifestPush& push) {
-  return client.keeps_tags() ? that_stay(client, push) : std::vector<TagName>();
-}
-
 net::Task<> look_at_kept(Client& client, const ManifestPush& push) {
-  if (client.keeps_tags() && client.options().importer == nullptr) co_return Result<>{};
-  for (const TagName& tag : that_stay(client, push)) {
+  if (client.options().importer == nullptr) co_return Result<>{};
+  for (const TagName& tag : kept_tags(client, push)) {
     KR_CO_TRY(const TagFound found, co_await find_tag(client, push.repository, tag, Intent::kChange));
     if (found.row && found.row->digest != push.manifest) co_return std::unexpected(tag_stays(client, push, tag.str()));
   }
@@ -52,10 +45,6 @@ net::Task<> may_delete(Client& client, Repository repository, TagName tag) {
 net::Task<std::optional<std::vector<TagName>>> tags_that_may_go(Client& client, Repository repository,
                                                                 Digest manifest) {
   if (!client.protection(repository, std::nullopt).from_delete) co_return std::nullopt;
-  if (!client.keeps_tags())
-    co_return fail(Code::kUnavailable,
-                   "{} has protected tags: its manifests can be deleted after `kraken rollout finish`",
-                   repository.str());
   KR_CO_TRY(auto names, co_await client.get_names(repository, manifest));
   for (const TagName& tag : names.tags)
     if (client.protection(repository, tag).from_delete) co_return std::unexpected(is_protected(repository, tag.str()));

@@ -14,8 +14,7 @@ namespace kraken::metadata {
 /// Of the push's tags, for its command: where one of them names another manifest nothing is written.
 std::vector<TagName> kept_tags(const Client& client, const ManifestPush& push);
 
-/// Imports those tags, so that apply sees them. Before cluster version 2 this check is the only one, and two concurrent
-/// first pushes may both pass. kDenied. kUnavailable: a backend that may have one of them is down.
+/// Imports those tags, so that apply sees them. kDenied. kUnavailable: a backend that may have one of them is down.
 net::Task<> look_at_kept(Client& client, const ManifestPush& push);
 
 /// kDenied, for who pushed.

@@ -32,8 +32,6 @@ metrics::Counter& conflicts() {
 }
 
 net::Task<std::optional<TagRow>> take_tag(Client& client, Told told) {
-  // Checked before the clocks: the sender retries this error.
-  KR_CO_CHECK(client.require_version(state::TakeTag::kWire.since, "replication"));
   const PushStamp here = client.here();
   const auto ahead_max = static_cast<std::uint64_t>(kClockAheadMax / std::chrono::milliseconds(1));
   if (told.version.push.time_ms > here.time_ms + ahead_max)
@@ -59,7 +57,7 @@ net::Task<std::optional<TagRow>> take_tag(Client& client, Told told) {
                          .tasks = std::move(tasks),
                          .keep = is_delete ? protection.from_delete : protection.from_overwrite,
                          .provenance = client.replicated_change(told.version.push.time_ms),
-                         .remember = is_delete && client.records_origins() ? client.remembers() : Duration::zero(),
+                         .remember = is_delete ? client.remembers() : Duration::zero(),
                          .change = client.tag_change(TagAction::kReplication, {.actor = told.from})};
   KR_CO_TRY(auto outcome, co_await client.propose(command));
   if (outcome.refusal == state::Refusal::kExists)
@@ -117,7 +115,6 @@ net::Task<bool> was_deleted_after(Client& client, Repository repository, std::va
     KR_CO_TRY(const auto found, co_await client.get_manifest(std::move(repository), *digest));
     co_return found.tombstone&& found.tombstone->provenance.time_ms >= push.time_ms;
   }
-  if (!client.keeps_versions()) co_return false;
   const state::GetTagVersion question{repository, std::get<TagName>(reference)};
   KR_CO_TRY(const auto tag, co_await ask(client, client.shards().of(repository), question, Read::kLinearizable));
   co_return (!tag.row || tag.row->tombstone) && tag.version&& tag.version->deleted&& tag.version->version.push > push;

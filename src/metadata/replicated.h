@@ -1,6 +1,6 @@
 #pragma once
 // Tags that other clusters have too. Of two pushes of one tag in two clusters the later one stays in both (TagVersion);
-// what it replaces can still be pulled by its digest. Since version 2 of the cluster. Threads: any loop.
+// what it replaces can still be pulled by its digest. Threads: any loop.
 
 #include <optional>
 #include <string>

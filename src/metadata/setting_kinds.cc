@@ -10,11 +10,11 @@ consteval bool are_setting_kinds_valid() {
   for_each_setting_kind([&](const auto& kind) {
     int covering = 0;
     for_each_setting_kind([&](const auto& other) { covering += kind.prefix.starts_with(other.prefix) ? 1 : 0; });
-    is_valid = is_valid && kind.since > 0 && covering == 1;
+    is_valid = is_valid && covering == 1;
   });
   return is_valid;
 }
-static_assert(are_setting_kinds_valid(), "each kind needs a version, and a prefix that starts with no other");
+static_assert(are_setting_kinds_valid(), "each kind needs a prefix that starts with no other");
 
 }  // namespace
 

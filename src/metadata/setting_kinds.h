@@ -70,7 +70,6 @@ struct SettingName : std::string {};
 template <class T = std::string>
 struct SettingKind {
   state::RequiredText prefix;  // without a slash at its end, the name of the only one
-  std::uint32_t since;         // the first cluster version that has it
   state::RequiredText about;   // the rest of the name, and the value
   state::InBackups backup;
   state::RequiredText ends;  // what removes such a setting
@@ -90,169 +89,149 @@ inline constexpr state::RequiredText kByOperator = "When an operator removes it"
 inline constexpr state::InBackups kSaved = state::saved("Its value");
 
 inline constexpr SettingKind<> kUsers{
-    .prefix = "access/user/", .since = 2, .about = "`NAME`: a bcrypt hash", .backup = kSaved, .ends = kByOperator};
+    .prefix = "access/user/", .about = "`NAME`: a bcrypt hash", .backup = kSaved, .ends = kByOperator};
 
 inline constexpr SettingKind<> kGroupMembers{
-    .prefix = "access/group/", .since = 2, .about = "`GROUP SUBJECT`: empty", .backup = kSaved, .ends = kByOperator};
+    .prefix = "access/group/", .about = "`GROUP SUBJECT`: empty", .backup = kSaved, .ends = kByOperator};
 
 inline constexpr SettingKind<> kRules{.prefix = "access/rule/",
-                                      .since = 2,
                                       .about = "`SUBJECT PATTERN`: permissions, separated by commas",
                                       .backup = kSaved,
                                       .ends = kByOperator};
 
 inline constexpr SettingKind<> kOnlyRules{
     .prefix = "access/only-rules",
-    .since = 2,
     .about = "Empty. Exists after the first grant; from then on only rules count, even if none is left",
     .backup = kSaved,
     .ends = state::kFixed};
 
 inline constexpr SettingKind<> kRevokedKeys{
     .prefix = "access/revoked-key/",
-    .since = 2,
     .about = "`FINGERPRINT`: the Unix time after which it may be deleted; empty for never",
     .backup = kSaved,
     .ends = "With the certificate of a replaced agent; never if an operator revoked the key"};
 
 inline constexpr SettingKind<> kRevokedNames{
     .prefix = "access/revoked-name/",
-    .since = 2,
     .about = "`ROLE/LABEL`: the Unix time of the revocation",
     .backup = kSaved,
     .ends = "An agent's [revocation](../guides/tls.md#revoke-a-certificate) ends with its certificate; others stay"};
 
 inline constexpr SettingKind<> kRevocationEnds{.prefix = "expiry/revoked-agent/",
-                                               .since = 5,
                                                .about = "`LABEL/`: the Unix time at which that revocation may end",
                                                .backup = kSaved,
                                                .ends = "With the revocation"};
 
 inline constexpr SettingKind<> kDefaultRules{
     .prefix = "default/",
-    .since = 2,
     .about = "The name of a rule's setting: its permissions that were defaults, and that nobody has granted",
     .backup = state::kPerCluster,
     .ends = "When an operator grants those permissions, or by a restore"};
 
 inline constexpr SettingKind<access::NameHolder> kAgentNames{
     .prefix = "agent/",
-    .since = 2,
     .about = "`LABEL/`: the certificate as JSON, `{key, until}`",
     .backup = kSaved,
     .ends = "`enrollment.grace` after the certificate"};
 
 inline constexpr SettingKind<access::KnownToken> kJoinTokens{
     .prefix = "join/",
-    .since = 2,
     .about = "`ID`: an enrollment token as JSON, `{secret, uses, until, replaces}`",
     .backup = state::not_saved("Tokens may have been used or revoked, so they are invalid"),
     .ends = "With the token"};
 
 inline constexpr SettingKind<access::Robot> kRobots{
     .prefix = "policy/robot/",
-    .since = 5,
     .about = "`NAME`: a JSON `Robot` (`src/access/robots.h`)",
     .backup = kSaved,
     .ends = "When an operator removes the token, or 90 days after its expiry"};
 
 inline constexpr SettingKind<> kDisabledSubjects{.prefix = "policy/disabled/",
-                                                 .since = 5,
                                                  .about = "`SUBJECT`: empty",
                                                  .backup = kSaved,
                                                  .ends = "When an operator enables the subject"};
 
 inline constexpr SettingKind<std::uint64_t> kQuotas{
-    .prefix = "policy/quota/", .since = 5, .about = "`PATTERN`: bytes", .backup = kSaved, .ends = kByOperator};
+    .prefix = "policy/quota/", .about = "`PATTERN`: bytes", .backup = kSaved, .ends = kByOperator};
 
 inline constexpr SettingKind<teams::Block> kBlocks{
     .prefix = "policy/block/",
-    .since = 5,
     .about = "`DIGEST/COVERED_DIGEST`: a JSON `Block` (`src/teams/messages.h`)",
     .backup = kSaved,
     .ends = kByOperator};
 
 inline constexpr SettingKind<std::uint64_t> kLoginsEnded{
     .prefix = "policy/logins-ended/",
-    .since = 6,
     .about = "`SUBJECT`: when it was last disabled, in Unix milliseconds",
     .backup = kSaved,
     .ends = "After 30 days, the longest login"};
 inline constexpr SettingKind<> kHadTeams{
     .prefix = "policy/had-teams",
-    .since = 6,
-    .about = "Empty. Written when a cluster is created, or just before it leaves version 5; see `access.pattern_admin`",
+    .about = "Empty. `admin` on a pattern already made a team administrator in this cluster, so no upgrade widens it",
     .backup = state::kPerCluster,
     .ends = state::kFixed};
 inline constexpr SettingKind<teams::CachedFrom> kCachedFrom{
     .prefix = "policy/cached-from/",
-    .since = 6,
     .about = "`REPOSITORY`: a JSON `CachedFrom` (`src/teams/messages.h`), its upstream and whether it is private there",
     .backup = kSaved,
     .ends = "30 days after the repository's last manifest, and no sooner than two undo periods"};
 inline constexpr SettingKind<tasks::StoredRetention> kRetentionRules{
     .prefix = "policy/retention/",
-    .since = 6,
     .about = "`PATTERN`: a JSON `StoredRetention` (`src/tasks/stored_retention.h`)",
     .backup = kSaved,
     .ends = kByOperator};
 inline constexpr SettingKind<> kPins{
-    .prefix = "cache/pins/", .since = 5, .about = "`IMAGE`: empty", .backup = kSaved, .ends = kByOperator};
+    .prefix = "cache/pins/", .about = "`IMAGE`: empty", .backup = kSaved, .ends = kByOperator};
 
-inline constexpr SettingKind<Duration> kDefaultCacheExpiry{.prefix = "installation/cache_expiry",
-                                                           .since = 5,
-                                                           .about = "Nanoseconds",
-                                                           .backup = state::kPerCluster,
-                                                           .ends = state::kFixed};
+inline constexpr SettingKind<Duration> kDefaultCacheExpiry{
+    .prefix = "installation/cache_expiry", .about = "Nanoseconds", .backup = state::kPerCluster, .ends = state::kFixed};
+
+inline constexpr SettingKind<> kDeletionPaused{
+    .prefix = "gc/paused",
+    .about = "Empty. While it exists, garbage collection, retention, cache expiry and cleanup delete nothing",
+    .backup = state::kPerCluster,
+    .ends = "By `kraken gc run`"};
 
 inline constexpr SettingKind<Duration> kPullsNotedSince{.prefix = "pulls/noted_since",
-                                                        .since = 2,
                                                         .about = "The time of shard 0, in nanoseconds",
                                                         .backup = state::kPullTimes,
                                                         .ends = state::kFixed};
 
 inline constexpr SettingKind<backup::State> kBackupState{.prefix = "backup/state",
-                                                         .since = 2,
                                                          .about = "A JSON `State` (`src/backup/state.h`)",
                                                          .backup = state::kPerCluster,
                                                          .ends = state::kFixed};
 
 inline constexpr SettingKind<> kSurveyedBackends{
     .prefix = "backup/surveyed/",
-    .since = 3,
     .about = "The SHA-256 of a backend's name: that name. The backend was empty or has been listed",
     .backup = state::kPerCluster,
     .ends = state::kFixed};
 
 inline constexpr SettingKind<preheat::Job> kPreheatJobs{
     .prefix = "preheat/jobs/",
-    .since = 3,
-    .about = "`ID`: a JSON `Job` (`src/preheat/jobs.h`). Its `include` is set only from version 4",
+    .about = "`ID`: a JSON `Job` (`src/preheat/jobs.h`). Its `include` and `unpack` may be absent",
     .backup = state::kPerCluster,
     .ends = kWithOldJobs};
 
 inline constexpr SettingKind<> kPreheatAgents{.prefix = "preheat/agents/",
-                                              .since = 3,
                                               .about = "`ID/N`: agents of that job, one per line",
                                               .backup = state::kPerCluster,
                                               .ends = "When the job has ended"};
 
 inline constexpr SettingKind<jobs::Record> kJobRuns{
     .prefix = "jobs/runs/",
-    .since = 4,
     .about = "`ID`: a JSON `Record` (`src/jobs/record.h`), rewritten every three seconds while the job runs",
     .backup = state::kPerCluster,
     .ends = kWithOldJobs};
 
 inline constexpr SettingKind<> kJobCancels{.prefix = "jobs/cancel/",
-                                           .since = 4,
                                            .about = "`ID`: empty; tells the job's node to stop it",
                                            .backup = state::kPerCluster,
                                            .ends = kWithOldJobs};
 
 inline constexpr SettingKind<> kJobSchedules{
     .prefix = "jobs/schedules/",
-    .since = 4,
     .about =
         "`KIND/SUBJECT/since`: the start of the schedule, a space, and the checksums of its configuration. "
         "`KIND/SUBJECT/SHARD`: the end of the last successful or cancelled run. Both in Unix milliseconds",
@@ -265,8 +244,8 @@ constexpr void for_each_setting_kind(auto each) {
     (each(kind), ...);
   }(kUsers, kGroupMembers, kRules, kOnlyRules, kRevokedKeys, kRevokedNames, kRevocationEnds, kDefaultRules, kAgentNames,
     kJoinTokens, kRobots, kDisabledSubjects, kQuotas, kBlocks, kLoginsEnded, kHadTeams, kCachedFrom, kRetentionRules,
-    kPins, kDefaultCacheExpiry, kPullsNotedSince, kBackupState, kSurveyedBackends, kPreheatJobs, kPreheatAgents,
-    kJobRuns, kJobCancels, kJobSchedules);
+    kPins, kDefaultCacheExpiry, kDeletionPaused, kPullsNotedSince, kBackupState, kSurveyedBackends, kPreheatJobs,
+    kPreheatAgents, kJobRuns, kJobCancels, kJobSchedules);
 }
 
 /// Whether a declared kind has this name.

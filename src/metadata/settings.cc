@@ -49,10 +49,6 @@ net::Task<> update_setting(Client& client, std::string name, Settings::Change<st
 
 Settings Client::settings() { return Settings(*this); }
 
-Result<> Settings::check_supported() const {
-  return client_.require_version(state::PutSetting::kWire.since, "this operation");
-}
-
 net::Task<std::vector<Setting>> Settings::list(std::string_view prefix, Read read) const {
   return list_settings(client_, std::string(prefix), read);
 }

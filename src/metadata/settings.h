@@ -1,5 +1,5 @@
 #pragma once
-// Reads and writes the cluster's settings (setting_kinds.h). Writes give kUnavailable before cluster version 2.
+// Reads and writes the cluster's settings (setting_kinds.h).
 // Threads: any loop. The client outlives the tasks; this handle need not.
 
 #include <functional>
@@ -24,9 +24,6 @@ class Settings {
 
   explicit Settings(Client& client) : client_(client) {}
 
-  /// kUnavailable before cluster version 2.
-  Result<> check_supported() const;
-
   /// In byte order. kLocal is what this node has applied so far.
   net::Task<std::vector<Setting>> list(std::string_view prefix, Read read = Read::kLinearizable) const;
   net::Task<Setting> get(std::string name, Read read = Read::kLinearizable) const;
@@ -47,7 +44,7 @@ class Settings {
         KR_TRY(value, from_setting(*text, std::type_identity<T>()));
       }
       const auto encoded = [&] { return value ? std::optional(to_setting(*value)) : std::nullopt; };
-      const auto before = encoded();  // the stored text may have the fields of a later release
+      const auto before = encoded();  // the stored text may have fields that T lacks
       KR_CHECK(change(value));
       if (auto after = encoded(); after != before) text = std::move(after);
       return {};

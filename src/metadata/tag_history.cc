@@ -34,7 +34,6 @@ net::Task<TagHistory> recorded_history(Client& client, QualifiedTag name) {
 }
 
 net::Task<TagHistory> tag_history(Client& client, QualifiedTag name) {
-  KR_CO_CHECK(client.require_version(state::GetTagHistory::kWire.since, "tag history"));
   auto imported = co_await prepare_tag_change(client, name.repository, name.tag);
   if (Importer* const importer = client.options().importer; imported && importer != nullptr)
     imported = co_await importer->history(name);
@@ -45,7 +44,6 @@ net::Task<TagHistory> tag_history(Client& client, QualifiedTag name) {
 }
 
 net::Task<> expire_tag_history(Client& client, ShardId shard, Duration keep) {
-  if (!client.supports(state::ExpireHistory::kWire)) co_return Result<>();
   state::ExpireHistory command{.from = {}, .keep = keep};
   do {
     KR_CO_TRY(auto outcome, co_await client.propose_to(shard, command));

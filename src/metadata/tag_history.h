@@ -20,10 +20,10 @@ struct TagHistory {
   std::uint64_t version() const;
 };
 
-/// What the catalog has, which may be nothing. REQUIRES: cluster version 3.
+/// What the catalog has, which may be nothing.
 net::Task<TagHistory> recorded_history(Client& client, QualifiedTag name);
 /// The same after asking the tag's backend.
-/// kNotFound: the tag neither exists nor has a history. kUnavailable before cluster version 3.
+/// kNotFound: the tag neither exists nor has a history.
 net::Task<TagHistory> tag_history(Client& client, QualifiedTag name);
 
 /// Erases the shard's values that are older than `keep`.

@@ -143,7 +143,7 @@ net::Task<Undeleted> undelete(Client& client, ManifestReader read, Repository re
     }
   }
   push.tags = back.tags;
-  if (client.local_change().is_recorded()) KR_CO_CHECK(co_await restore_name(client, read, push));
+  KR_CO_CHECK(co_await restore_name(client, read, push));
   if (before.tombstone && before.tombstone->provenance.time_ms != 0)
     KR_CO_CHECK(co_await restore_attachments(client, read, repository, back.manifest, *before.tombstone, actor));
   co_return back;
@@ -159,7 +159,7 @@ net::Task<TagWritten> assign_tag(Client& client, ManifestReader read, TagAssignm
   push.request = std::move(assignment.request);
   KR_CO_TRY(const auto pushed, co_await put(client, push, read));
   if (pushed.what != ManifestPushed::What::kStored) co_return TagWritten{false, pushed.tag};
-  if (client.knows_sha512()) KR_CO_CHECK(co_await restore_name(client, read, push));
+  KR_CO_CHECK(co_await restore_name(client, read, push));
   if (before.tombstone && before.tombstone->provenance.time_ms != 0)
     KR_CO_CHECK(
         co_await restore_attachments(client, read, repository, push.manifest, *before.tombstone, push.request.actor));

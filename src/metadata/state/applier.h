@@ -115,7 +115,7 @@ class Applier {
   }
   template <class T>
   void erase(const T& table, const T::Key& key) { writes_.erase(table.kFamily, table.key(at_.shard, key)); }
-  /// Replicas compare their writes, and one of an earlier version erases no row of a kind that it does not know.
+  /// Replicas compare their writes, and a stored entry must write what it always did: no erase of a row that is not there.
   template <class T>
   void erase_if_present(const T& table, const T::Key& key) {
     if (has(table, key)) erase(table, key);
@@ -131,7 +131,7 @@ class Applier {
   bool has_marks(const Digest& digest) const;
   bool has_refs(const Digest& digest) const;
   std::vector<BlobUser> users(const Digest& digest) const;
-  /// `hold`: how long the blob is left alone where this was its last one; none: as version 1 does.
+  /// `hold`: how long the blob is left alone where this was its last one; none: an entry without a hold (RemoveRef).
   void unref(const Digest& digest, const RefName& ref, std::optional<Duration> hold, bool is_charged = false);
   void remove_ref(const Digest& digest, const RefName& name, std::optional<Duration> hold, bool is_charged);
   /// The repository has the blob from now on, whether a manifest of it names it or not; "": every one has.
@@ -176,7 +176,7 @@ class Applier {
   void write_tags(const Repository& repository, const std::vector<TagName>& tags, const Digest& manifest, const TagTasks& tasks,
                   const Provenance& provenance, const TagChange& change);
   void note_elsewhere(const Repository& repository, const TagName& tag, const std::optional<Digest>& names);
-  /// What the tag named can be had back for so long; zero: not at all, as in entries of version 1.
+  /// What the tag named can be had back for so long; zero: not at all.
   void remember_tag(const Repository& repository, const TagName& tag, const TagRow& row, Duration lasts, bool with_manifest);
   std::optional<TagRow> remove_tag(const Repository& repository, const TagName& tag, const TagRow& row, bool tombstone, const TagChange& change);
   void add_remove_refs(const Repository& repository, const Digest& manifest, const ManifestRow& row);

@@ -74,7 +74,7 @@ void Applier::add_copy_if_short(const Digest& digest, const BlobRow& row, std::u
 void Applier::on(const Arrive& command) {
   const bool is_new = !blob(command.digest);
   arrive(command);
-  // From a node that had not heard yet that version 2 is in force, when the search for such blobs is over.
+  // This entry plans no collection by itself, and a walk that has come to blobs may not find the new one any more.
   if (!is_new || !is_watched(command.digest)) return;
   take_in(command.digest, Repository());  // it does not say for whom
   plan_collection(command.digest, command.mark_for);
@@ -207,8 +207,8 @@ void Applier::remove_ref(const Digest& digest, const RefName& name, std::optiona
   if (hold && !is_needed_here && !name.push.is_import() && blob(digest)) take_in(digest, name.repository);
   if (const auto row = is_charged && !is_needed ? blob(digest) : std::nullopt) charge(digest, name.repository, row->size);
   if (!rules_.last_ref_collects || is_needed || mutant(Mutant::kLastRefForgotten)) return;
-  // What was there before version 2 stays until the walk comes to blobs, unless somebody has deleted it by name: an index of version 1 may reach it
-  // without a reference. And nodes of version 1 know neither tasks of this kind nor such rows.
+  // A blob without a collection row stays until the walk comes to blobs, unless somebody has deleted it by name: an index may still reach it
+  // without a reference.
   if (is_watched(digest) || any(range(kGone, digest))) plan_collection(digest, hold.value_or(Duration::zero()));
 }
 

@@ -1,6 +1,6 @@
 // What nothing needs any more goes (docs/design/blob-lifecycle.md, "Collection"). Nobody searches for it: the entry
 // after which a blob may be needed by nothing adds a task, whose key stands beside the blob's row, so that a blob has
-// one at most. What was pushed before version 2 has no such row, and no task but for its delete by name, until the
+// one at most. A blob that came by Arrive has no such row, and no task but for its delete by name, until the
 // shard's walk has come to blobs.
 
 #include <algorithm>
@@ -16,7 +16,7 @@ bool Applier::is_watched(const Digest& digest) const {
   return walk && walk->may_collect();
 }
 
-// Erases only what is there: an entry of version 1, which knows no such rows, must come to the same on every node.
+// Erases only what is there: an entry for a blob without such a row must write what it always did.
 void Applier::forget_collection(const Digest& digest) {
   const auto row = get(kCollections, {digest});
   if (!row) return;
@@ -25,7 +25,7 @@ void Applier::forget_collection(const Digest& digest) {
 }
 
 void Applier::plan_collection(const Digest& digest, Duration delay, bool is_kept) {
-  // A blob from before version 2 is every repository's until the walk comes to it, and known by its lack of such a row.
+  // A blob without a collection row is every repository's until the walk comes to it. It stays so with the row.
   if (!is_watched(digest) && blob(digest).value_or(BlobRow{}).readable()) take_in(digest, Repository());
   forget_collection(digest);
   TaskRow task;
@@ -129,7 +129,7 @@ void Applier::on(const Enlist& command) {
   if (command.digests.size() > kEnlistMax) return malformed("too many blobs");
   for (const Digest& digest : command.digests) {
     if (!blob(digest) || get(kCollections, {digest}) || has_refs(digest)) continue;
-    // Version 1 knew no hold but a day: no push from then has more time than one of today.
+    // The marks of such a blob last a day, whatever the hold. They get no more time than a new push's.
     shorten_marks(digest, command.hold);
     take_in(digest, Repository());  // nothing says whose it is, and some may pull it by its digest until it goes
     plan_collection(digest, command.hold);

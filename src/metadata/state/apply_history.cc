@@ -33,7 +33,7 @@ void merge_history(std::vector<TagHistoryRow>& values, std::vector<TagHistoryRow
 TagMove Applier::record_move(const Repository& repository, const TagName& tag, const std::optional<TagRow>& old,
                              const Digest& manifest, const TagChange& change) {
   const bool has_history = old && old->move.is_recorded();
-  if (!change.is_recorded() && !has_history) return {};  // writes what a version 2 replica writes
+  if (!change.is_recorded() && !has_history) return {};  // an entry without a change starts no history
   if (old && old->digest == manifest) return old->last_move();
   return {.change = change, .revision = at_.index, .archived = old ? archive(repository, tag, *old, std::nullopt) : 0};
 }

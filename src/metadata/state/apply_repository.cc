@@ -181,7 +181,7 @@ void Applier::add_remove_refs(const Repository& repository, const Digest& manife
 
 void Applier::on(const PutManifest& command) {
   push(command);
-  // From a node that had not heard yet that version 2 is in force.
+  // This entry has no rows for referrers or listings, and IndexReferrers may have passed its manifest already.
   const bool is_index = Manifest::is_index_type(command.media_type);
   if (!out_.done() || (!command.subject && !is_index)) return;
   if (!get(kReferrersIndexed, {command.repository})) return;

@@ -42,7 +42,7 @@ std::optional<TaskRow> Applier::task_at(const TaskKey& key, std::uint64_t revisi
   return std::nullopt;
 }
 
-// Most tags are put once, and need no open task. Nodes of version 1 know none; they are gone where the shard's walk has begun.
+// Most tags are put once, and need no open task. A shard without a walk row has none: its entries must write what they always did.
 void Applier::plan_write_back(const Repository& repository, const TagName& tag, bool was_there) {
   std::uint64_t revision = at_.index;
   if (was_there) {

@@ -34,7 +34,7 @@ std::uint64_t Applier::count(const NamedManifest& name, const ManifestRow& row,
   return added;
 }
 
-/// Erases only what exists, so that an entry of an earlier version has the same effect on every node.
+/// Erases only what exists, so that an entry for a manifest without such rows writes what it always did.
 void Applier::uncount(const NamedManifest& name, const ManifestRow& row) {
   if (row.provenance.is_cached()) {
     erase_if_present(kManifestPulls, {name.repository, name.manifest});

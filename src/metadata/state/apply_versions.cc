@@ -78,7 +78,7 @@ void Applier::on(const TakeTag& command) {
     if (stands) remember_tag(command.repository, command.tag, *stands, command.remember, false);
     return keep_deleted(command.repository, command.tag, command.version, digest, command.tasks.replicate_to);
   }
-  // Also where the digest is the same: whoever is told of it next needs the later version.
+  // Also where the digest is the same: whoever is told of it next needs the later stamp.
   out_.tag = write_tag(command.repository, command.tag, stands, *command.manifest, command.tasks, command.provenance,
                        command.change);
   put(kTagVersions, {command.repository, command.tag}, {.version = command.version, .revision = at_.index});

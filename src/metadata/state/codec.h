@@ -234,15 +234,17 @@ void for_each_extension(auto& value, [[maybe_unused]] auto each) {
 
 struct Encoding {
   std::uint8_t version;
-  std::uint32_t since;  // the first cluster version that can read it
+  bool is_new;  // the type, or an extension that is written, is marked as new
 };
 
-/// The oldest encoding that can represent the value.
+/// The shortest encoding that can represent the value.
 template <class S>
 Encoding encoding_of(const S& value) {
-  Encoding encoding{.version = kVersion, .since = S::kWire.since};
+  Encoding encoding{.version = kVersion, .is_new = S::kWire.is_new};
+  bool is_new = encoding.is_new;  // an empty extension is written too, if a later one is used
   for_each_extension(value, [&]<class T>(std::uint8_t version, Extension<T> extension) {
-    if (extension.field != T{}) encoding = {.version = version, .since = std::max(encoding.since, extension.since)};
+    is_new = is_new || extension.is_new;
+    if (extension.field != T{}) encoding = {.version = version, .is_new = is_new};
   });
   return encoding;
 }

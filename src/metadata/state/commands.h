@@ -41,7 +41,7 @@ inline constexpr Duration kDeletedVersionKeep = std::chrono::hours(24 * 30);
 
 /// A push of this blob begins. No row: makes an `arriving` one. Condemned: revives it. Always: mark `push`.
 struct Arrive {
-  static constexpr Wire kWire{.type = 1, .name = "arrive", .since = 1};
+  static constexpr Wire kWire{.type = 1, .name = "arrive"};
   Digest digest;
   PushId push;
   Duration mark_for = kMarkTime;
@@ -52,7 +52,7 @@ struct Arrive {
 
 /// The bytes are on these stores, synced. Needs the mark and the generation that Arrive returned.
 struct Commit {
-  static constexpr Wire kWire{.type = 2, .name = "commit", .since = 1};
+  static constexpr Wire kWire{.type = 2, .name = "commit"};
   Digest digest;
   PushId push;
   std::uint64_t generation = 0;
@@ -70,7 +70,7 @@ struct Commit {
 
 /// Makes a condemned blob live again (HEAD, mount).
 struct Renew {
-  static constexpr Wire kWire{.type = 3, .name = "renew", .since = 1};
+  static constexpr Wire kWire{.type = 3, .name = "renew"};
   Digest digest;
   auto fields(this auto& s) { return std::tie(s.digest); }
   ShardKey shard_key() const { return digest; }
@@ -79,20 +79,20 @@ struct Renew {
 
 /// This manifest's push needs the digest. Only on a live or condemned record; a condemned one is revived.
 struct AddRef {
-  static constexpr Wire kWire{.type = 5, .name = "add_ref", .since = 1};
+  static constexpr Wire kWire{.type = 5, .name = "add_ref"};
   Digest digest;
   RefName ref;
-  /// Since version 2 of the cluster: as if there were no record where the repository does not have the blob, and never had it.
+  /// As if there were no record where the repository does not have the blob, and never had it.
   bool members_only = false;
   auto fields(this auto& s) { return std::tie(s.digest, s.ref); }
-  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.members_only, .since = 2}); }
+  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.members_only}); }
   ShardKey shard_key() const { return digest; }
   friend bool operator==(const AddRef&, const AddRef&) = default;
 };
 
 /// Removes exactly that row, any number of times.
 struct RemoveRef {
-  static constexpr Wire kWire{.type = 6, .name = "remove_ref", .since = 1};
+  static constexpr Wire kWire{.type = 6, .name = "remove_ref"};
   Digest digest;
   RefName ref;
   auto fields(this auto& s) { return std::tie(s.digest, s.ref); }
@@ -102,7 +102,7 @@ struct RemoveRef {
 
 /// The repository's row has this push id: its verify task ends.
 struct Verified {
-  static constexpr Wire kWire{.type = 7, .name = "verified", .since = 1};
+  static constexpr Wire kWire{.type = 7, .name = "verified"};
   Digest digest;
   RefName ref;
   auto fields(this auto& s) { return std::tie(s.digest, s.ref); }
@@ -112,7 +112,7 @@ struct Verified {
 
 /// An operator's delete of a blob: at once, if it has no references and no marks.
 struct DeleteBlob {
-  static constexpr Wire kWire{.type = 10, .name = "delete_blob", .since = 1};
+  static constexpr Wire kWire{.type = 10, .name = "delete_blob"};
   Digest digest;
   auto fields(this auto& s) { return std::tie(s.digest); }
   ShardKey shard_key() const { return digest; }
@@ -122,19 +122,19 @@ struct DeleteBlob {
 /// As Arrive; and if the repository had deleted the blob, it has it again. When the mark has ended a task looks
 /// whether a manifest names the blob.
 struct ArriveIn : Arrive {
-  static constexpr Wire kWire{.type = 16, .name = "arrive_in", .since = 2};
+  static constexpr Wire kWire{.type = 16, .name = "arrive_in"};
   Repository repository;  // has the blob from now on; "": nobody said whose it is, so if it is new every one has it
   bool is_kept = false;   // also where no manifest names it: it came from a backend, or by the origins' API
   bool is_charged = false;  // to the repository, while no manifest references it
   auto fields(this auto& s) { return std::tie(s.digest, s.push, s.mark_for, s.repository, s.is_kept); }
-  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.is_charged, .since = 6}); }
+  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.is_charged}); }
   ShardKey shard_key() const { return digest; }
   friend bool operator==(const ArriveIn&, const ArriveIn&) = default;
 };
 
 /// The repository takes a blob that others have. As Renew, for a live one too.
 struct Mount {
-  static constexpr Wire kWire{.type = 17, .name = "mount", .since = 2};
+  static constexpr Wire kWire{.type = 17, .name = "mount"};
   Digest digest;
   Repository repository;
   auto fields(this auto& s) { return std::tie(s.digest, s.repository); }
@@ -145,7 +145,7 @@ struct Mount {
 /// This repository has the blob no more; others, and pushes under way, notice nothing. Refused while a manifest of the
 /// repository needs it: `detail` names the manifest. If nothing else needs the blob, it is condemned, and a task collects it.
 struct DeleteIn {
-  static constexpr Wire kWire{.type = 18, .name = "delete_in", .since = 2};
+  static constexpr Wire kWire{.type = 18, .name = "delete_in"};
   Digest digest;
   Repository repository;
   Duration grace = kGrace;
@@ -157,13 +157,13 @@ struct DeleteIn {
 
 /// As RemoveRef; and if nothing refers to the blob any more, a task looks `hold` later whether it still is so.
 struct Unref {
-  static constexpr Wire kWire{.type = 21, .name = "unref", .since = 2};
+  static constexpr Wire kWire{.type = 21, .name = "unref"};
   Digest digest;
   RefName ref;
   Duration hold = kHold;
   bool is_charged = false;  // to the reference's repository, if it was the last one
   auto fields(this auto& s) { return std::tie(s.digest, s.ref, s.hold); }
-  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.is_charged, .since = 6}); }
+  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.is_charged}); }
   ShardKey shard_key() const { return digest; }
   friend bool operator==(const Unref&, const Unref&) = default;
 };
@@ -171,22 +171,22 @@ struct Unref {
 /// What a task of kind kCollect is for. Condemns a blob that nothing needs, or lets its row go a full grace later; the task moves
 /// to when there is more to do, or ends.
 struct Collect {
-  static constexpr Wire kWire{.type = 19, .name = "collect", .since = 2};
+  static constexpr Wire kWire{.type = 19, .name = "collect"};
   Digest digest;
   TaskKey task;
   std::uint64_t revision = 0;
   Duration grace = kGrace;
   std::vector<std::string> purge = {};  // backends: when the row goes, a task deletes the blob from each of these that it names
   auto fields(this auto& s) { return std::tie(s.digest, s.task, s.revision, s.grace); }
-  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.purge, .since = 2}); }
+  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.purge}); }
   ShardKey shard_key() const { return digest; }
   friend bool operator==(const Collect&, const Collect&) = default;
 };
 
-/// A step of the walk for what version 1 left behind. Blobs of the shard that nothing refers to and no task looks at get one,
+/// A step of the walk (WalkRow). Blobs of the shard that nothing refers to and no task looks at get one,
 /// and Outcome::removed says how many they were; others are passed over. A walk never goes back.
 struct Enlist {
-  static constexpr Wire kWire{.type = 22, .name = "enlist", .since = 2};
+  static constexpr Wire kWire{.type = 22, .name = "enlist"};
   std::vector<Digest> digests;  // at most kEnlistMax
   Duration hold = kHold;        // until their tasks look at them
   WalkRow walked;               // how far the walk has come with them
@@ -198,7 +198,7 @@ inline constexpr std::size_t kEnlistMax = 1000;
 
 /// The holder has placed a copy. Clears `suspect` if it is a holder already.
 struct Enter {
-  static constexpr Wire kWire{.type = 11, .name = "enter", .since = 1};
+  static constexpr Wire kWire{.type = 11, .name = "enter"};
   Digest digest;
   Holder holder;
   std::uint64_t generation = 0;
@@ -209,7 +209,7 @@ struct Enter {
 
 /// The store will unlink its file once this succeeded. Renews the generation, also where the store is no holder.
 struct Leave {
-  static constexpr Wire kWire{.type = 12, .name = "leave", .since = 1};
+  static constexpr Wire kWire{.type = 12, .name = "leave"};
   Digest digest;
   StoreId store;
   std::uint64_t generation = 0;
@@ -223,7 +223,7 @@ struct Leave {
 /// Leave, to free space. Refused unless `users` are still the blob's users, so a concurrent push keeps its layers.
 /// A cached blob that loses its last holder is `arriving` again until the next pull.
 struct Evict {
-  static constexpr Wire kWire{.type = 23, .name = "evict", .since = 3};
+  static constexpr Wire kWire{.type = 23, .name = "evict"};
   Digest digest;
   StoreId store;
   std::uint64_t generation = 0;
@@ -238,7 +238,7 @@ struct Evict {
 /// The store is gone for good (the proposer knows from group 0). The last holder without a backend stays named:
 /// Suspect.
 struct Lost {
-  static constexpr Wire kWire{.type = 13, .name = "lost", .since = 1};
+  static constexpr Wire kWire{.type = 13, .name = "lost"};
   Digest digest;
   StoreId store;
   std::uint32_t owners = 0;  // as Commit's: fewer holders left than this add a copy task
@@ -249,7 +249,7 @@ struct Lost {
 
 /// The holder's file is missing or damaged and nobody else has it: for the operator, and for the next push.
 struct Suspect {
-  static constexpr Wire kWire{.type = 14, .name = "suspect", .since = 1};
+  static constexpr Wire kWire{.type = 14, .name = "suspect"};
   Digest digest;
   StoreId store;
   auto fields(this auto& s) { return std::tie(s.digest, s.store); }
@@ -259,7 +259,7 @@ struct Suspect {
 
 /// That backend has the blob's bytes. Refused while the blob is being deleted there (PurgeRow).
 struct Backed {
-  static constexpr Wire kWire{.type = 15, .name = "backed", .since = 1};
+  static constexpr Wire kWire{.type = 15, .name = "backed"};
   Digest digest;
   std::string backend;
   auto fields(this auto& s) { return std::tie(s.digest, s.backend); }
@@ -269,7 +269,7 @@ struct Backed {
 
 /// The backend was found to have the blob no more.
 struct Unbacked {
-  static constexpr Wire kWire{.type = 20, .name = "unbacked", .since = 2};
+  static constexpr Wire kWire{.type = 20, .name = "unbacked"};
   Digest digest;
   std::string backend;
   auto fields(this auto& s) { return std::tie(s.digest, s.backend); }
@@ -304,7 +304,7 @@ struct TagTasks {
 /// Step two of a manifest push: the row, the tags if there are any, the tasks. An opaque one leaves a manifest's row as
 /// it is and only names it. Refused kPushIdLimit after the push id.
 struct PutManifest {
-  static constexpr Wire kWire{.type = 32, .name = "put_manifest", .since = 1};
+  static constexpr Wire kWire{.type = 32, .name = "put_manifest"};
   Repository repository;
   Digest manifest;
   PushId push;
@@ -315,7 +315,7 @@ struct PutManifest {
   std::vector<TagName> tags;  // all are written, or nothing is; at most kTagsMax
   Expectation expect;         // of the first tag
   TagTasks tasks;             // of each tag
-  /// Since version 2 of the cluster: those of the tags that may not move. Where one of them names another manifest the whole command is refused,
+  /// Those of the tags that may not move. Where one of them names another manifest the whole command is refused,
   /// and `detail` names the tag.
   std::vector<TagName> keep = {};
   /// Of the manifest and its tags. An import is refused where it would replace a row or a tombstone.
@@ -329,9 +329,9 @@ struct PutManifest {
                     s.tasks);
   }
   auto extensions(this auto& s) {
-    return std::tuple(Extension{.field = s.keep, .since = 2}, Extension{.field = s.provenance, .since = 3},
-                      Extension{.field = s.change, .since = 3}, Extension{.field = s.sizes, .since = 5},
-                      Extension{.field = s.admission, .since = 6});
+    return std::tuple(Extension{.field = s.keep}, Extension{.field = s.provenance},
+                      Extension{.field = s.change}, Extension{.field = s.sizes},
+                      Extension{.field = s.admission});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const PutManifest&, const PutManifest&) = default;
@@ -340,7 +340,7 @@ struct PutManifest {
 /// Of a manifest with a subject, with its row in the list of the subject's referrers; and of an index, with
 /// the rows that keep what it lists.
 struct PutReferrer : PutManifest {
-  static constexpr Wire kWire{.type = 37, .name = "put_referrer", .since = 2};
+  static constexpr Wire kWire{.type = 37, .name = "put_referrer"};
   bool described = false;  // as ReferrerRow has it
   std::string artifact_type;
   std::string annotations;
@@ -349,18 +349,18 @@ struct PutReferrer : PutManifest {
                     s.tasks, s.described, s.artifact_type, s.annotations);
   }
   auto extensions(this auto& s) {
-    return std::tuple(Extension{.field = s.keep, .since = 2}, Extension{.field = s.provenance, .since = 3},
-                      Extension{.field = s.change, .since = 3}, Extension{.field = s.sizes, .since = 5},
-                      Extension{.field = s.admission, .since = 6});
+    return std::tuple(Extension{.field = s.keep}, Extension{.field = s.provenance},
+                      Extension{.field = s.change}, Extension{.field = s.sizes},
+                      Extension{.field = s.admission});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const PutReferrer&, const PutReferrer&) = default;
 };
 
-/// Goes on giving such rows to the repository's manifests that were pushed before, kIndexedAtOnce of them. Outcome::removed says how many
+/// Goes on giving such rows to the repository's manifests that lack them, kIndexedAtOnce of them. Outcome::removed says how many
 /// it looked at: fewer than that, and all have been.
 struct IndexReferrers {
-  static constexpr Wire kWire{.type = 38, .name = "index_referrers", .since = 2};
+  static constexpr Wire kWire{.type = 38, .name = "index_referrers"};
   Repository repository;
   auto fields(this auto& s) { return std::tie(s.repository); }
   ShardKey shard_key() const { return repository; }
@@ -379,7 +379,7 @@ struct NamedPush {
 
 /// What a backend said of a tag that the cluster itself does not have; none: it has none either.
 struct NoteElsewhere {
-  static constexpr Wire kWire{.type = 49, .name = "note_elsewhere", .since = 2};
+  static constexpr Wire kWire{.type = 49, .name = "note_elsewhere"};
   Repository repository;
   TagName tag;
   std::optional<Digest> names;
@@ -391,7 +391,7 @@ struct NoteElsewhere {
 /// Content has another name than its SHA-256 (DigestName). In the name's shard, for all who ask by it; or of a push, in the
 /// repository's: from now on its tags that still name the manifest answer with the name, and so do lists of referrers.
 struct PutAlias {
-  static constexpr Wire kWire{.type = 48, .name = "put_alias", .since = 2};
+  static constexpr Wire kWire{.type = 48, .name = "put_alias"};
   Digest digest;  // the name's key
   Digest content;
   std::optional<NamedPush> pushed;
@@ -403,7 +403,7 @@ struct PutAlias {
 /// Names a manifest that the repository already has. A row that is opaque has no references to hold a manifest's
 /// layers, so it will do only where `opaque` is set.
 struct Retag {
-  static constexpr Wire kWire{.type = 33, .name = "retag", .since = 1};
+  static constexpr Wire kWire{.type = 33, .name = "retag"};
   Repository repository;
   std::vector<TagName> tags;  // may be empty only with `provenance`
   Digest manifest;
@@ -417,8 +417,8 @@ struct Retag {
   TagChange change = {};
   auto fields(this auto& s) { return std::tie(s.repository, s.tags, s.manifest, s.expect, s.tasks, s.opaque); }
   auto extensions(this auto& s) {
-    return std::tuple(Extension{.field = s.keep, .since = 2}, Extension{.field = s.provenance, .since = 3},
-                      Extension{.field = s.pushed_as, .since = 3}, Extension{.field = s.change, .since = 3});
+    return std::tuple(Extension{.field = s.keep}, Extension{.field = s.provenance},
+                      Extension{.field = s.pushed_as}, Extension{.field = s.change});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const Retag&, const Retag&) = default;
@@ -436,36 +436,36 @@ struct DeleteLimits {
 /// Removes the row and every tag that names it; adds the tasks that remove its references. Refused while an index of the repository lists it:
 /// `detail` names the index.
 struct DeleteManifest {
-  static constexpr Wire kWire{.type = 34, .name = "delete_manifest", .since = 1};
+  static constexpr Wire kWire{.type = 34, .name = "delete_manifest"};
   Repository repository;
   Digest manifest;
   bool only_untagged = false;  // retention: refused while a tag names it
   bool tombstone = false;      // a backend matches: leave tombstones, and tasks that delete there
-  DeleteLimits only = {};      // since version 2 of the cluster
+  DeleteLimits only = {};
   /// Where and when the delete was made. A replicated one is refused if the manifest was pushed later.
   Provenance provenance = {};
   TagChange change = {};
   bool releases = false;  // also deletes what an index lists, unless something else needs it
   auto fields(this auto& s) { return std::tie(s.repository, s.manifest, s.only_untagged, s.tombstone); }
   auto extensions(this auto& s) {
-    return std::tuple(Extension{.field = s.only, .since = 2}, Extension{.field = s.provenance, .since = 3},
-                      Extension{.field = s.change, .since = 3}, Extension{.field = s.releases, .since = 6});
+    return std::tuple(Extension{.field = s.only}, Extension{.field = s.provenance},
+                      Extension{.field = s.change}, Extension{.field = s.releases});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const DeleteManifest&, const DeleteManifest&) = default;
 };
 
 struct DeleteTag {
-  static constexpr Wire kWire{.type = 35, .name = "delete_tag", .since = 1};
+  static constexpr Wire kWire{.type = 35, .name = "delete_tag"};
   Repository repository;
   TagName tag;
   Expectation expect;
   bool tombstone = false;
-  Duration remember{};  // since version 2 of the cluster: for so long the tag can be had back
+  Duration remember{};  // for so long the tag can be had back
   TagChange change = {};
   auto fields(this auto& s) { return std::tie(s.repository, s.tag, s.expect, s.tombstone); }
   auto extensions(this auto& s) {
-    return std::tuple(Extension{.field = s.remember, .since = 2}, Extension{.field = s.change, .since = 3});
+    return std::tuple(Extension{.field = s.remember}, Extension{.field = s.change});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const DeleteTag&, const DeleteTag&) = default;
@@ -473,7 +473,7 @@ struct DeleteTag {
 
 /// The backend's delete was confirmed, one claim's time ago: the tombstone goes.
 struct ClearTombstone {
-  static constexpr Wire kWire{.type = 36, .name = "clear_tombstone", .since = 1};
+  static constexpr Wire kWire{.type = 36, .name = "clear_tombstone"};
   Repository repository;
   std::optional<TagName> tag;  // exactly one of the two
   std::optional<Digest> manifest;
@@ -483,14 +483,14 @@ struct ClearTombstone {
   friend bool operator==(const ClearTombstone&, const ClearTombstone&) = default;
 };
 
-// ---- the same, for replication to other clusters; since version 2 of the cluster
+// ---- the same, for replication to other clusters
 //
 // `here` is this cluster, and its wall clock as the proposer reads it. It dates pushes, so that clusters agree which was
 // the later one, and decides nothing else.
 
 /// Gives a version to the value that the tag has by a push here. Nothing, if it has one.
 struct StampTag {
-  static constexpr Wire kWire{.type = 40, .name = "stamp_tag", .since = 2};
+  static constexpr Wire kWire{.type = 40, .name = "stamp_tag"};
   Repository repository;
   TagName tag;
   std::uint64_t revision = 0;  // the tag's; refused for another one
@@ -504,7 +504,7 @@ struct StampTag {
 /// that it is the same whenever somebody asks. Compared in this entry: a push here in the last moment counts too.
 /// Outcome::tag is what stands now; `detail` the digest that was lost, where neither push could see the other.
 struct TakeTag {
-  static constexpr Wire kWire{.type = 41, .name = "take_tag", .since = 2};
+  static constexpr Wire kWire{.type = 41, .name = "take_tag"};
   Repository repository;
   TagName tag;
   std::optional<Digest> manifest;  // must be in the repository; none: the tag was deleted
@@ -520,8 +520,8 @@ struct TakeTag {
     return std::tie(s.repository, s.tag, s.manifest, s.version, s.here, s.tombstone, s.tasks);
   }
   auto extensions(this auto& s) {
-    return std::tuple(Extension{.field = s.keep, .since = 2}, Extension{.field = s.provenance, .since = 3},
-                      Extension{.field = s.remember, .since = 3}, Extension{.field = s.change, .since = 3});
+    return std::tuple(Extension{.field = s.keep}, Extension{.field = s.provenance},
+                      Extension{.field = s.remember}, Extension{.field = s.change});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const TakeTag&, const TakeTag&) = default;
@@ -535,22 +535,22 @@ struct ToldDelete {
   friend bool operator==(const ToldDelete&, const ToldDelete&) = default;
 };
 struct DeleteTagTold : DeleteTag {
-  static constexpr Wire kWire{.type = 42, .name = "delete_tag_told", .since = 2};
+  static constexpr Wire kWire{.type = 42, .name = "delete_tag_told"};
   ToldDelete told;
   auto fields(this auto& s) { return std::tie(s.repository, s.tag, s.expect, s.tombstone, s.told); }
   auto extensions(this auto& s) {
-    return std::tuple(Extension{.field = s.remember, .since = 2}, Extension{.field = s.change, .since = 3});
+    return std::tuple(Extension{.field = s.remember}, Extension{.field = s.change});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const DeleteTagTold&, const DeleteTagTold&) = default;
 };
 struct DeleteManifestTold : DeleteManifest {
-  static constexpr Wire kWire{.type = 43, .name = "delete_manifest_told", .since = 2};
+  static constexpr Wire kWire{.type = 43, .name = "delete_manifest_told"};
   ToldDelete told;
   auto fields(this auto& s) { return std::tie(s.repository, s.manifest, s.only_untagged, s.tombstone, s.told); }
   auto extensions(this auto& s) {
-    return std::tuple(Extension{.field = s.only, .since = 2}, Extension{.field = s.provenance, .since = 3},
-                      Extension{.field = s.change, .since = 3}, Extension{.field = s.releases, .since = 6});
+    return std::tuple(Extension{.field = s.only}, Extension{.field = s.provenance},
+                      Extension{.field = s.change}, Extension{.field = s.releases});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const DeleteManifestTold&, const DeleteManifestTold&) = default;
@@ -558,7 +558,7 @@ struct DeleteManifestTold : DeleteManifest {
 
 /// The end of a deleted tag's version, if it is still that of this delete.
 struct ForgetVersion {
-  static constexpr Wire kWire{.type = 44, .name = "forget_version", .since = 2};
+  static constexpr Wire kWire{.type = 44, .name = "forget_version"};
   Repository repository;
   TagName tag;
   std::uint64_t revision = 0;
@@ -569,7 +569,7 @@ struct ForgetVersion {
 
 /// Restores the tombstone of a tag, or without one of the manifest. Refused if there is any row. Adds no task.
 struct PutTombstone {
-  static constexpr Wire kWire{.type = 61, .name = "put_tombstone", .since = 3};
+  static constexpr Wire kWire{.type = 61, .name = "put_tombstone"};
   Repository repository;
   std::optional<TagName> tag;
   Digest manifest;
@@ -584,7 +584,7 @@ struct PutTombstone {
 /// Puts values that a tag had before this cluster knew it at the start of its history. The last may be the current one.
 /// They replace imported entries. Repeating it changes nothing.
 struct PrependHistory {
-  static constexpr Wire kWire{.type = 62, .name = "prepend_history", .since = 4};
+  static constexpr Wire kWire{.type = 62, .name = "prepend_history"};
   Repository repository;
   TagName tag;
   std::vector<TagHistoryRow> values;  // oldest first, at most kTagHistoryMax + 1; `sequence` and `ended` are ignored
@@ -601,7 +601,7 @@ struct PulledTag {
 };
 /// These tags of the shard were pulled; those that are not there are passed over.
 struct NotePulled {
-  static constexpr Wire kWire{.type = 50, .name = "note_pulled", .since = 2};
+  static constexpr Wire kWire{.type = 50, .name = "note_pulled"};
   std::vector<PulledTag> tags;  // at most kPulledMax
   auto fields(this auto& s) { return std::tie(s.tags); }
   ShardKey shard_key() const { return ShardKey::any(); }
@@ -612,7 +612,7 @@ inline constexpr std::size_t kPulledMax = 1000;
 /// Of the shard's next kHistoryScanMax history rows, erases those that ended at least `keep` ago. Outcome::detail is
 /// the next command's `from`, or empty after the last row.
 struct ExpireHistory {
-  static constexpr Wire kWire{.type = 51, .name = "expire_history", .since = 3};
+  static constexpr Wire kWire{.type = 51, .name = "expire_history"};
   std::string from;
   Duration keep{};
   auto fields(this auto& s) { return std::tie(s.from, s.keep); }
@@ -625,7 +625,7 @@ inline constexpr std::size_t kHistoryScanMax = 500;
 
 /// Writes a setting, or removes it, if its revision is the one that was read. Outcome::index is its new one.
 struct PutSetting {
-  static constexpr Wire kWire{.type = 70, .name = "put_setting", .since = 2};
+  static constexpr Wire kWire{.type = 70, .name = "put_setting"};
   std::string name;
   std::optional<std::string> value;       // none: it goes
   std::optional<std::uint64_t> revision;  // 0: there is none; none: whatever it is
@@ -638,7 +638,7 @@ struct PutSetting {
 
 /// Only moves the shard's replicated time.
 struct Tick {
-  static constexpr Wire kWire{.type = 64, .name = "tick", .since = 1};
+  static constexpr Wire kWire{.type = 64, .name = "tick"};
   auto fields(this auto&) { return std::tie(); }
   ShardKey shard_key() const { return ShardKey::any(); }
   friend bool operator==(const Tick&, const Tick&) = default;
@@ -646,7 +646,7 @@ struct Tick {
 
 /// Raises the shard's RevisionBaseRow. A lower value changes nothing.
 struct RaiseRevisions {
-  static constexpr Wire kWire{.type = 80, .name = "raise_revisions", .since = 3};
+  static constexpr Wire kWire{.type = 80, .name = "raise_revisions"};
   std::uint64_t base = 0;
   auto fields(this auto& s) { return std::tie(s.base); }
   ShardKey shard_key() const { return ShardKey::any(); }
@@ -668,7 +668,7 @@ struct PeerRecord {
 
 /// One tick's changed peers of the shard, at most kPeerRecordsMax records and kPeerBatchBytesMax encoded.
 struct PeerBatch {
-  static constexpr Wire kWire{.type = 65, .name = "peer_batch", .since = 1};
+  static constexpr Wire kWire{.type = 65, .name = "peer_batch"};
   std::vector<PeerRecord> records;
   auto fields(this auto& s) { return std::tie(s.records); }
   ShardKey shard_key() const { return ShardKey::any(); }
@@ -677,7 +677,7 @@ struct PeerBatch {
 
 /// A task that no other command adds (a repair, a replication asked for). Of `task` the kind and its fields count.
 struct AddTask {
-  static constexpr Wire kWire{.type = 66, .name = "add_task", .since = 1};
+  static constexpr Wire kWire{.type = 66, .name = "add_task"};
   TaskRow task;
   Duration delay{};
   auto fields(this auto& s) { return std::tie(s.task, s.delay); }
@@ -689,7 +689,7 @@ struct AddTask {
 
 /// Takes the task until now + `lasts`, if its revision is the one read and no claim stands.
 struct ClaimTask {
-  static constexpr Wire kWire{.type = 67, .name = "claim_task", .since = 1};
+  static constexpr Wire kWire{.type = 67, .name = "claim_task"};
   TaskKey task;
   std::uint64_t revision = 0;
   std::string claimant;
@@ -701,7 +701,7 @@ struct ClaimTask {
 
 /// Ends it.
 struct FinishTask {
-  static constexpr Wire kWire{.type = 68, .name = "finish_task", .since = 1};
+  static constexpr Wire kWire{.type = 68, .name = "finish_task"};
   TaskKey task;
   std::uint64_t revision = 0;
   auto fields(this auto& s) { return std::tie(s.task, s.revision); }
@@ -711,7 +711,7 @@ struct FinishTask {
 
 /// Due again at now + `delay`; the claim ends. A non-empty `error` counts as a failure.
 struct PostponeTask {
-  static constexpr Wire kWire{.type = 69, .name = "postpone_task", .since = 1};
+  static constexpr Wire kWire{.type = 69, .name = "postpone_task"};
   TaskKey task;
   std::uint64_t revision = 0;
   Duration delay{};
@@ -735,7 +735,7 @@ std::string_view name(const Command& command);
 std::string encode(const Command& command);
 /// kCorrupt for malformed bytes, kUnsupported for a version or type that is not known.
 Result<Command> decode_command(std::string_view bytes);
-/// What is not known here about a command of a newer release: its version or type. Empty for all others, malformed ones too.
+/// What is not known here about a command: its version or type. Empty for all others, malformed ones too.
 std::string unknown_command(std::string_view bytes);
 
 ShardKey shard_key(const Command& command);

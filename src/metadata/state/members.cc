@@ -36,7 +36,7 @@ Result<std::set<Repository>> repositories_of(const ShardRows& rows, const Digest
   return found;
 }
 
-/// Whether somebody wrote down who has the blob: each one since version 2, which has a row about its collection, and
+/// Whether somebody wrote down who has the blob: each one that has a row about its collection, and
 /// all others once the shard's walk has come to blobs, since by then whatever a manifest needs has its reference.
 Result<bool> knows_members(const ShardRows& rows, const Digest& digest) {
   KR_TRY(const bool has_collection, rows.has(kCollections, {digest}));

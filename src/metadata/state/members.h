@@ -1,7 +1,7 @@
 #pragma once
 // Which repositories have a blob: those whose manifests name it, and those into which it was uploaded or mounted. With
 // rights per repository a digest is read, mounted and named by manifests there alone (docs/guides/authorization.md).
-// Blobs from before version 2 of the cluster are every repository's until the walk after the upgrade has come to them:
+// Blobs without a collection row are every repository's until the walk after the upgrade has come to them:
 // their references may be lacking. Threads: pure functions.
 
 #include <vector>

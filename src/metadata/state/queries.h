@@ -25,13 +25,13 @@ struct AnswerBase {
 };
 
 struct TagAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 1, .name = "tag", .since = 1};
+  static constexpr Wire kWire{.type = 1, .name = "tag"};
   std::optional<TagRow> row;  // may be a tombstone
   auto fields(this auto& s) { return std::tie(s.now, s.row); }
   friend bool operator==(const TagAnswer&, const TagAnswer&) = default;
 };
 struct GetTag {
-  static constexpr Wire kWire{.type = 1, .name = "get_tag", .since = 1};
+  static constexpr Wire kWire{.type = 1, .name = "get_tag"};
   using Answer = TagAnswer;
   Repository repository;
   TagName tag;
@@ -47,7 +47,7 @@ struct NamedTag {
   friend bool operator==(const NamedTag&, const NamedTag&) = default;
 };
 struct TagsAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 2, .name = "tags", .since = 1};
+  static constexpr Wire kWire{.type = 2, .name = "tags"};
   bool repository_known = false;  // it has at least one tag or manifest
   std::vector<NamedTag> tags;     // in byte order of the name, without tombstones
   bool more = false;
@@ -56,7 +56,7 @@ struct TagsAnswer : AnswerBase {
 };
 /// Tags of a repository that come after `after` ("" for the first) in byte order.
 struct ListTags {
-  static constexpr Wire kWire{.type = 2, .name = "list_tags", .since = 1};
+  static constexpr Wire kWire{.type = 2, .name = "list_tags"};
   using Answer = TagsAnswer;
   Repository repository;
   std::string after;
@@ -68,7 +68,7 @@ struct ListTags {
 
 /// The tags after `after`, up to `until` and at most kPageMax of them, that are deleted while a backend may have them.
 struct ListTombstones {
-  static constexpr Wire kWire{.type = 23, .name = "list_tombstones", .since = 2};
+  static constexpr Wire kWire{.type = 23, .name = "list_tombstones"};
   using Answer = TagsAnswer;
   Repository repository;
   std::string after;
@@ -79,7 +79,7 @@ struct ListTombstones {
 };
 
 struct RepositoriesAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 3, .name = "repositories", .since = 1};
+  static constexpr Wire kWire{.type = 3, .name = "repositories"};
   std::vector<Repository> repositories;  // in byte order
   bool more = false;
   auto fields(this auto& s) { return std::tie(s.now, s.repositories, s.more); }
@@ -87,7 +87,7 @@ struct RepositoriesAnswer : AnswerBase {
 };
 /// Repositories of this shard that have a tag.
 struct ListRepositories {
-  static constexpr Wire kWire{.type = 3, .name = "list_repositories", .since = 1};
+  static constexpr Wire kWire{.type = 3, .name = "list_repositories"};
   using Answer = RepositoriesAnswer;
   std::string after;
   std::uint32_t limit = kPageMax;
@@ -97,13 +97,13 @@ struct ListRepositories {
 };
 
 struct ManifestAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 4, .name = "manifest", .since = 1};
+  static constexpr Wire kWire{.type = 4, .name = "manifest"};
   std::optional<ManifestRow> row;  // may be a tombstone
   auto fields(this auto& s) { return std::tie(s.now, s.row); }
   friend bool operator==(const ManifestAnswer&, const ManifestAnswer&) = default;
 };
 struct GetManifest {
-  static constexpr Wire kWire{.type = 4, .name = "get_manifest", .since = 1};
+  static constexpr Wire kWire{.type = 4, .name = "get_manifest"};
   using Answer = ManifestAnswer;
   Repository repository;
   Digest manifest;
@@ -119,7 +119,7 @@ struct NamedReferrer {
   friend bool operator==(const NamedReferrer&, const NamedReferrer&) = default;
 };
 struct ReferrersAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 11, .name = "referrers", .since = 2};
+  static constexpr Wire kWire{.type = 11, .name = "referrers"};
   std::vector<NamedReferrer> referrers;  // in order of digest
   bool more = false;
   bool indexed = false;  // else all manifests were looked at, since some may have no row as referrers yet: IndexReferrers mends that
@@ -128,7 +128,7 @@ struct ReferrersAnswer : AnswerBase {
 };
 /// Manifests of the repository that name this one as their subject, which needs not exist.
 struct ListReferrers {
-  static constexpr Wire kWire{.type = 11, .name = "list_referrers", .since = 2};
+  static constexpr Wire kWire{.type = 11, .name = "list_referrers"};
   using Answer = ReferrersAnswer;
   Repository repository;
   Digest subject;
@@ -140,14 +140,14 @@ struct ListReferrers {
 };
 
 struct AliasAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 20, .name = "alias", .since = 2};
+  static constexpr Wire kWire{.type = 20, .name = "alias"};
   std::optional<AliasRow> row;
   auto fields(this auto& s) { return std::tie(s.now, s.row); }
   friend bool operator==(const AliasAnswer&, const AliasAnswer&) = default;
 };
 /// What a digest that is no SHA-256 stands for.
 struct GetAlias {
-  static constexpr Wire kWire{.type = 20, .name = "get_alias", .since = 2};
+  static constexpr Wire kWire{.type = 20, .name = "get_alias"};
   using Answer = AliasAnswer;
   Digest digest;  // the name's key
   auto fields(this auto& s) { return std::tie(s.digest); }
@@ -156,14 +156,14 @@ struct GetAlias {
 };
 
 struct PushedTagAnswer : TagAnswer {
-  static constexpr Wire kWire{.type = 21, .name = "pushed_tag", .since = 2};
+  static constexpr Wire kWire{.type = 21, .name = "pushed_tag"};
   std::string pushed_as;  // as PushedAs has it; "": by its SHA-256
   auto fields(this auto& s) { return std::tie(s.now, s.row, s.pushed_as); }
   friend bool operator==(const PushedTagAnswer&, const PushedTagAnswer&) = default;
 };
 /// GetTag, with the name that the manifest was pushed by.
 struct GetPushedTag {
-  static constexpr Wire kWire{.type = 21, .name = "get_pushed_tag", .since = 2};
+  static constexpr Wire kWire{.type = 21, .name = "get_pushed_tag"};
   using Answer = PushedTagAnswer;
   Repository repository;
   TagName tag;
@@ -173,14 +173,14 @@ struct GetPushedTag {
 };
 
 struct ElsewhereAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 22, .name = "elsewhere", .since = 2};
+  static constexpr Wire kWire{.type = 22, .name = "elsewhere"};
   std::optional<ElsewhereRow> row;
   auto fields(this auto& s) { return std::tie(s.now, s.row); }
   friend bool operator==(const ElsewhereAnswer&, const ElsewhereAnswer&) = default;
 };
 /// What a backend last said of a tag.
 struct GetElsewhere {
-  static constexpr Wire kWire{.type = 22, .name = "get_elsewhere", .since = 2};
+  static constexpr Wire kWire{.type = 22, .name = "get_elsewhere"};
   using Answer = ElsewhereAnswer;
   Repository repository;
   TagName tag;
@@ -190,14 +190,14 @@ struct GetElsewhere {
 };
 
 struct TagVersionAnswer : TagAnswer {
-  static constexpr Wire kWire{.type = 24, .name = "tag_version", .since = 2};
+  static constexpr Wire kWire{.type = 24, .name = "tag_version"};
   std::optional<TagVersionRow> version;  // may be of an earlier revision
   auto fields(this auto& s) { return std::tie(s.now, s.row, s.version); }
   friend bool operator==(const TagVersionAnswer&, const TagVersionAnswer&) = default;
 };
 /// GetTag, with what other clusters know of it.
 struct GetTagVersion {
-  static constexpr Wire kWire{.type = 24, .name = "get_tag_version", .since = 2};
+  static constexpr Wire kWire{.type = 24, .name = "get_tag_version"};
   using Answer = TagVersionAnswer;
   Repository repository;
   TagName tag;
@@ -214,7 +214,7 @@ struct UntaggedManifest : NamedManifest {
   friend bool operator==(const UntaggedManifest&, const UntaggedManifest&) = default;
 };
 struct UntaggedAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 25, .name = "untagged", .since = 2};
+  static constexpr Wire kWire{.type = 25, .name = "untagged"};
   std::vector<UntaggedManifest> manifests;  // in order
   std::optional<NamedManifest> last;     // that was looked at; none: there are no further ones
   auto fields(this auto& s) { return std::tie(s.now, s.manifests, s.last); }
@@ -222,7 +222,7 @@ struct UntaggedAnswer : AnswerBase {
 };
 /// Of the next `limit` manifests of this shard those that no tag names and no index lists.
 struct ListUntagged {
-  static constexpr Wire kWire{.type = 25, .name = "list_untagged", .since = 2};
+  static constexpr Wire kWire{.type = 25, .name = "list_untagged"};
   using Answer = UntaggedAnswer;
   std::optional<NamedManifest> after;
   std::uint32_t limit = kPageMax;
@@ -239,7 +239,7 @@ struct NamedMark {
   friend bool operator==(const NamedMark&, const NamedMark&) = default;
 };
 struct BlobAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 5, .name = "blob", .since = 1};
+  static constexpr Wire kWire{.type = 5, .name = "blob"};
   std::optional<BlobRow> row;
   std::optional<MetainfoRow> metainfo;  // where it was asked for
   std::vector<NamedMark> marks;         // the first kMarksShown
@@ -249,7 +249,7 @@ struct BlobAnswer : AnswerBase {
 };
 inline constexpr std::uint32_t kMarksShown = 16;
 struct GetBlob {
-  static constexpr Wire kWire{.type = 5, .name = "get_blob", .since = 1};
+  static constexpr Wire kWire{.type = 5, .name = "get_blob"};
   using Answer = BlobAnswer;
   Digest digest;
   bool with_metainfo = false;
@@ -260,7 +260,7 @@ struct GetBlob {
 
 /// As a reader of this repository finds it: no row if the repository has deleted it. Neither marks nor references are looked at.
 struct GetBlobIn {
-  static constexpr Wire kWire{.type = 12, .name = "get_blob_in", .since = 2};
+  static constexpr Wire kWire{.type = 12, .name = "get_blob_in"};
   using Answer = BlobAnswer;
   Digest digest;
   Repository repository;
@@ -271,7 +271,7 @@ struct GetBlobIn {
 };
 
 struct MembersAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 32, .name = "members", .since = 2};
+  static constexpr Wire kWire{.type = 32, .name = "members"};
   std::vector<Repository> repositories;  // in byte order, the first kMembersShown
   auto fields(this auto& s) { return std::tie(s.now, s.repositories); }
   friend bool operator==(const MembersAnswer&, const MembersAnswer&) = default;
@@ -279,7 +279,7 @@ struct MembersAnswer : AnswerBase {
 inline constexpr std::size_t kMembersShown = 16;
 /// Which repositories have a blob, as far as somebody wrote it down.
 struct GetMembers {
-  static constexpr Wire kWire{.type = 32, .name = "get_members", .since = 2};
+  static constexpr Wire kWire{.type = 32, .name = "get_members"};
   using Answer = MembersAnswer;
   Digest digest;
   auto fields(this auto& s) { return std::tie(s.digest); }
@@ -288,14 +288,14 @@ struct GetMembers {
 };
 
 struct MetainfoAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 6, .name = "metainfo", .since = 1};
+  static constexpr Wire kWire{.type = 6, .name = "metainfo"};
   std::optional<MetainfoRow> row;
   auto fields(this auto& s) { return std::tie(s.now, s.row); }
   friend bool operator==(const MetainfoAnswer&, const MetainfoAnswer&) = default;
 };
 /// Found anywhere is right for ever, so a local read will do; not found needs a linearizable one.
 struct GetMetainfo {
-  static constexpr Wire kWire{.type = 6, .name = "get_metainfo", .since = 1};
+  static constexpr Wire kWire{.type = 6, .name = "get_metainfo"};
   using Answer = MetainfoAnswer;
   Digest digest;
   auto fields(this auto& s) { return std::tie(s.digest); }
@@ -310,7 +310,7 @@ struct NamedBlob {
   friend bool operator==(const NamedBlob&, const NamedBlob&) = default;
 };
 struct BlobsAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 7, .name = "blobs", .since = 1};
+  static constexpr Wire kWire{.type = 7, .name = "blobs"};
   std::vector<NamedBlob> blobs;  // in order of digest
   bool more = false;
   auto fields(this auto& s) { return std::tie(s.now, s.blobs, s.more); }
@@ -318,7 +318,7 @@ struct BlobsAnswer : AnswerBase {
 };
 /// Records of this shard after `after`; for repair, collection and the scrub.
 struct ListBlobs {
-  static constexpr Wire kWire{.type = 7, .name = "list_blobs", .since = 1};
+  static constexpr Wire kWire{.type = 7, .name = "list_blobs"};
   using Answer = BlobsAnswer;
   std::optional<Digest> after;
   std::uint32_t limit = kPageMax;
@@ -338,7 +338,7 @@ struct UnneededBlob {
   friend bool operator==(const UnneededBlob&, const UnneededBlob&) = default;
 };
 struct UnneededAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 26, .name = "unneeded", .since = 2};
+  static constexpr Wire kWire{.type = 26, .name = "unneeded"};
   std::vector<UnneededBlob> blobs;  // in order of digest
   std::optional<Digest> last;       // that was looked at; none: there are no further ones
   auto fields(this auto& s) { return std::tie(s.now, s.blobs, s.last); }
@@ -347,7 +347,7 @@ struct UnneededAnswer : AnswerBase {
 /// Blobs of this shard that nothing refers to: `enlisted`, those that a task will collect, from the task queue; else those that no task looks at,
 /// from all records. Looks at the next `limit`.
 struct ListUnneeded {
-  static constexpr Wire kWire{.type = 26, .name = "list_unneeded", .since = 2};
+  static constexpr Wire kWire{.type = 26, .name = "list_unneeded"};
   using Answer = UnneededAnswer;
   bool enlisted = true;
   std::optional<Digest> after;
@@ -358,14 +358,14 @@ struct ListUnneeded {
 };
 
 struct WalkAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 29, .name = "walk", .since = 2};
+  static constexpr Wire kWire{.type = 29, .name = "walk"};
   std::optional<WalkRow> row;
   auto fields(this auto& s) { return std::tie(s.now, s.row); }
   friend bool operator==(const WalkAnswer&, const WalkAnswer&) = default;
 };
-/// How far the walk for what version 1 left behind has come in this shard.
+/// How far the walk (WalkRow) has come in this shard.
 struct GetWalk {
-  static constexpr Wire kWire{.type = 29, .name = "get_walk", .since = 2};
+  static constexpr Wire kWire{.type = 29, .name = "get_walk"};
   using Answer = WalkAnswer;
   auto fields(this auto&) { return std::tie(); }
   ShardKey shard_key() const { return ShardKey::any(); }
@@ -373,7 +373,7 @@ struct GetWalk {
 };
 
 struct IndexesAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 30, .name = "indexes", .since = 2};
+  static constexpr Wire kWire{.type = 30, .name = "indexes"};
   std::vector<NamedManifest> indexes;  // in order
   std::optional<NamedManifest> last;   // that was looked at; none: there are no further ones
   auto fields(this auto& s) { return std::tie(s.now, s.indexes, s.last); }
@@ -381,7 +381,7 @@ struct IndexesAnswer : AnswerBase {
 };
 /// Of the next `limit` manifests of this shard the indexes.
 struct ListIndexes {
-  static constexpr Wire kWire{.type = 30, .name = "list_indexes", .since = 2};
+  static constexpr Wire kWire{.type = 30, .name = "list_indexes"};
   using Answer = IndexesAnswer;
   std::optional<NamedManifest> after;
   std::uint32_t limit = kPageMax;
@@ -397,7 +397,7 @@ struct DeletedTag {
   friend bool operator==(const DeletedTag&, const DeletedTag&) = default;
 };
 struct DeletedTagsAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 31, .name = "deleted_tags", .since = 2};
+  static constexpr Wire kWire{.type = 31, .name = "deleted_tags"};
   std::vector<DeletedTag> tags;  // in byte order of the name
   bool more = false;
   auto fields(this auto& s) { return std::tie(s.now, s.tags, s.more); }
@@ -406,7 +406,7 @@ struct DeletedTagsAnswer : AnswerBase {
 /// What the repository's tags named when they were deleted, as long as that is remembered; also of those that have been pushed again. At most
 /// kPageMax.
 struct ListDeletedTags {
-  static constexpr Wire kWire{.type = 31, .name = "list_deleted_tags", .since = 2};
+  static constexpr Wire kWire{.type = 31, .name = "list_deleted_tags"};
   using Answer = DeletedTagsAnswer;
   Repository repository;
   std::optional<TagName> only;  // this one
@@ -423,7 +423,7 @@ struct TagPulled {
   friend bool operator==(const TagPulled&, const TagPulled&) = default;
 };
 struct PulledAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 34, .name = "pulled", .since = 2};
+  static constexpr Wire kWire{.type = 34, .name = "pulled"};
   std::vector<TagPulled> tags;  // in byte order of the name
   bool more = false;
   auto fields(this auto& s) { return std::tie(s.now, s.tags, s.more); }
@@ -431,7 +431,7 @@ struct PulledAnswer : AnswerBase {
 };
 /// When the repository's tags behind `after` were last pulled; those that never were are left out. At most kPageMax.
 struct ListPulled {
-  static constexpr Wire kWire{.type = 34, .name = "list_pulled", .since = 2};
+  static constexpr Wire kWire{.type = 34, .name = "list_pulled"};
   using Answer = PulledAnswer;
   Repository repository;
   std::string after;
@@ -447,7 +447,7 @@ struct NamedSetting {
   friend bool operator==(const NamedSetting&, const NamedSetting&) = default;
 };
 struct SettingsAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 33, .name = "settings", .since = 2};
+  static constexpr Wire kWire{.type = 33, .name = "settings"};
   std::vector<NamedSetting> settings;  // in byte order of the name
   bool more = false;
   auto fields(this auto& s) { return std::tie(s.now, s.settings, s.more); }
@@ -455,7 +455,7 @@ struct SettingsAnswer : AnswerBase {
 };
 /// Of shard 0: the settings whose names begin with `prefix`, behind `after`. At most kPageMax.
 struct ListSettings {
-  static constexpr Wire kWire{.type = 33, .name = "list_settings", .since = 2};
+  static constexpr Wire kWire{.type = 33, .name = "list_settings"};
   using Answer = SettingsAnswer;
   std::string prefix;
   std::string after;
@@ -465,7 +465,7 @@ struct ListSettings {
 };
 
 struct NeedsAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 27, .name = "needs", .since = 2};
+  static constexpr Wire kWire{.type = 27, .name = "needs"};
   std::optional<BlobRow> row;
   std::vector<RefName> refs;         // the first kNeedsShown
   std::vector<NamedMark> marks;      // the first kMarksShown
@@ -477,7 +477,7 @@ struct NeedsAnswer : AnswerBase {
 inline constexpr std::uint32_t kNeedsShown = 100;
 /// What keeps a blob, and until when.
 struct GetNeeds {
-  static constexpr Wire kWire{.type = 27, .name = "get_needs", .since = 2};
+  static constexpr Wire kWire{.type = 27, .name = "get_needs"};
   using Answer = NeedsAnswer;
   Digest digest;
   auto fields(this auto& s) { return std::tie(s.digest); }
@@ -486,14 +486,14 @@ struct GetNeeds {
 };
 
 struct PurgeAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 35, .name = "purge", .since = 2};
+  static constexpr Wire kWire{.type = 35, .name = "purge"};
   std::optional<PurgeRow> row;
   auto fields(this auto& s) { return std::tie(s.now, s.row); }
   friend bool operator==(const PurgeAnswer&, const PurgeAnswer&) = default;
 };
 /// Whether the blob is being deleted from that backend.
 struct GetPurge {
-  static constexpr Wire kWire{.type = 35, .name = "get_purge", .since = 2};
+  static constexpr Wire kWire{.type = 35, .name = "get_purge"};
   using Answer = PurgeAnswer;
   Digest digest;
   std::string backend;
@@ -503,7 +503,7 @@ struct GetPurge {
 };
 
 struct NamesAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 28, .name = "names", .since = 2};
+  static constexpr Wire kWire{.type = 28, .name = "names"};
   std::vector<TagName> tags;     // the first kNeedsShown, as of the others
   std::vector<Digest> indexes;
   auto fields(this auto& s) { return std::tie(s.now, s.tags, s.indexes); }
@@ -511,7 +511,7 @@ struct NamesAnswer : AnswerBase {
 };
 /// Which tags name a manifest, and which indexes of the repository list it.
 struct GetNames {
-  static constexpr Wire kWire{.type = 28, .name = "get_names", .since = 2};
+  static constexpr Wire kWire{.type = 28, .name = "get_names"};
   using Answer = NamesAnswer;
   Repository repository;
   Digest manifest;
@@ -527,7 +527,7 @@ struct Task {
   friend bool operator==(const Task&, const Task&) = default;
 };
 struct TasksAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 8, .name = "tasks", .since = 1};
+  static constexpr Wire kWire{.type = 8, .name = "tasks"};
   std::vector<Task> tasks;  // in order of key
   bool more = false;
   /// When the first task that was left out is due, or free of its claim: nothing before then. Replicated time stands
@@ -538,7 +538,7 @@ struct TasksAnswer : AnswerBase {
 };
 /// Tasks of this shard, first due first. `runnable`: only those that are due at the shard's time and not claimed.
 struct ListTasks {
-  static constexpr Wire kWire{.type = 8, .name = "list_tasks", .since = 1};
+  static constexpr Wire kWire{.type = 8, .name = "list_tasks"};
   using Answer = TasksAnswer;
   bool runnable = true;
   std::optional<TaskKind> kind;  // only these
@@ -557,7 +557,7 @@ struct NamedPeer {
   friend bool operator==(const NamedPeer&, const NamedPeer&) = default;
 };
 struct PeersAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 9, .name = "peers", .since = 1};
+  static constexpr Wire kWire{.type = 9, .name = "peers"};
   std::vector<NamedPeer> peers;  // not expired, in order of infohash and peer id
   bool more = false;
   auto fields(this auto& s) { return std::tie(s.now, s.peers, s.more); }
@@ -565,7 +565,7 @@ struct PeersAnswer : AnswerBase {
 };
 /// Peers of this shard, or of one infohash of it.
 struct ListPeers {
-  static constexpr Wire kWire{.type = 9, .name = "list_peers", .since = 1};
+  static constexpr Wire kWire{.type = 9, .name = "list_peers"};
   using Answer = PeersAnswer;
   std::optional<InfoHash> infohash;
   std::optional<InfoHash> after_infohash;  // go on after this peer of this infohash
@@ -578,12 +578,12 @@ struct ListPeers {
 
 /// The shard's replicated time and nothing else.
 struct TimeAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 10, .name = "time", .since = 1};
+  static constexpr Wire kWire{.type = 10, .name = "time"};
   auto fields(this auto& s) { return std::tie(s.now); }
   friend bool operator==(const TimeAnswer&, const TimeAnswer&) = default;
 };
 struct GetTime {
-  static constexpr Wire kWire{.type = 10, .name = "get_time", .since = 1};
+  static constexpr Wire kWire{.type = 10, .name = "get_time"};
   using Answer = TimeAnswer;
   auto fields(this auto&) { return std::tie(); }
   ShardKey shard_key() const { return ShardKey::any(); }
@@ -591,33 +591,33 @@ struct GetTime {
 };
 
 struct BlobUsersAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 36, .name = "blob_users", .since = 3};
+  static constexpr Wire kWire{.type = 36, .name = "blob_users"};
   std::vector<BlobUser> users;  // in byte order, at most kBlobUsersMax
   auto fields(this auto& s) { return std::tie(s.now, s.users); }
   friend bool operator==(const BlobUsersAnswer&, const BlobUsersAnswer&) = default;
 };
 /// The repositories that have a blob or reference it. The blob needs no record.
 struct GetBlobUsers {
-  static constexpr Wire kWire{.type = 36, .name = "get_blob_users", .since = 3};
+  static constexpr Wire kWire{.type = 36, .name = "get_blob_users"};
   using Answer = BlobUsersAnswer;
   Digest digest;
   Repository from;  // the first to consider; empty: all
   bool first_only = false;
   auto fields(this auto& s) { return std::tie(s.digest, s.from); }
-  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.first_only, .since = 5}); }
+  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.first_only}); }
   ShardKey shard_key() const { return digest; }
   friend bool operator==(const GetBlobUsers&, const GetBlobUsers&) = default;
 };
 
 struct ElsewhereTagsAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 37, .name = "elsewhere_tags", .since = 3};
+  static constexpr Wire kWire{.type = 37, .name = "elsewhere_tags"};
   std::vector<PulledTag> tags;  // in order; empty after the last
   auto fields(this auto& s) { return std::tie(s.now, s.tags); }
   friend bool operator==(const ElsewhereTagsAnswer&, const ElsewhereTagsAnswer&) = default;
 };
-/// The tags of this shard that version 2 read from a backend and that have not been imported yet.
+/// The tags of this shard that have an elsewhere row: they were read from a backend, and have not been imported yet.
 struct ListElsewhere {
-  static constexpr Wire kWire{.type = 37, .name = "list_elsewhere", .since = 3};
+  static constexpr Wire kWire{.type = 37, .name = "list_elsewhere"};
   using Answer = ElsewhereTagsAnswer;
   std::optional<PulledTag> after;
   auto fields(this auto& s) { return std::tie(s.after); }
@@ -626,7 +626,7 @@ struct ListElsewhere {
 };
 
 struct DeletedReferrersAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 38, .name = "deleted_referrers", .since = 3};
+  static constexpr Wire kWire{.type = 38, .name = "deleted_referrers"};
   std::vector<Digest> manifests;
   std::optional<Digest> last;  // where the next page starts; none: this is the last
   auto fields(this auto& s) { return std::tie(s.now, s.manifests, s.last); }
@@ -634,7 +634,7 @@ struct DeletedReferrersAnswer : AnswerBase {
 };
 /// Of the repository's next kPageMax manifests, the referrers of `subject` that were deleted at `since` (Unix ms) or later.
 struct ListDeletedReferrers {
-  static constexpr Wire kWire{.type = 38, .name = "list_deleted_referrers", .since = 3};
+  static constexpr Wire kWire{.type = 38, .name = "list_deleted_referrers"};
   using Answer = DeletedReferrersAnswer;
   Repository repository;
   Digest subject;
@@ -646,14 +646,14 @@ struct ListDeletedReferrers {
 };
 
 struct TagHistoryAnswer : TagAnswer {
-  static constexpr Wire kWire{.type = 39, .name = "tag_history", .since = 3};
+  static constexpr Wire kWire{.type = 39, .name = "tag_history"};
   std::vector<TagHistoryRow> history;  // newest first
   auto fields(this auto& s) { return std::tie(s.now, s.row, s.history); }
   friend bool operator==(const TagHistoryAnswer&, const TagHistoryAnswer&) = default;
 };
 /// GetTag, with the tag's earlier values.
 struct GetTagHistory {
-  static constexpr Wire kWire{.type = 39, .name = "get_tag_history", .since = 3};
+  static constexpr Wire kWire{.type = 39, .name = "get_tag_history"};
   using Answer = TagHistoryAnswer;
   Repository repository;
   TagName tag;
@@ -663,7 +663,7 @@ struct GetTagHistory {
 };
 
 struct UsageAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 40, .name = "usage", .since = 5};
+  static constexpr Wire kWire{.type = 40, .name = "usage"};
   UsageRow usage;
   std::optional<UpkeepRow> upkeep;
   auto fields(this auto& s) { return std::tie(s.now, s.usage, s.upkeep); }
@@ -671,7 +671,7 @@ struct UsageAnswer : AnswerBase {
 };
 /// The repository's counts, and whether those of its shard are complete.
 struct GetUsage {
-  static constexpr Wire kWire{.type = 40, .name = "get_usage", .since = 5};
+  static constexpr Wire kWire{.type = 40, .name = "get_usage"};
   using Answer = UsageAnswer;
   Repository repository;
   auto fields(this auto& s) { return std::tie(s.repository); }
@@ -686,14 +686,14 @@ struct NamedUsage {
   friend bool operator==(const NamedUsage&, const NamedUsage&) = default;
 };
 struct UsagesAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 43, .name = "usages", .since = 5};
+  static constexpr Wire kWire{.type = 43, .name = "usages"};
   std::vector<NamedUsage> usages;  // in byte order; the last page has fewer than kPageMax
   auto fields(this auto& s) { return std::tie(s.now, s.usages); }
   friend bool operator==(const UsagesAnswer&, const UsagesAnswer&) = default;
 };
 /// The counts of the shard's repositories whose names start with `prefix`.
 struct ListUsages {
-  static constexpr Wire kWire{.type = 43, .name = "list_usages", .since = 5};
+  static constexpr Wire kWire{.type = 43, .name = "list_usages"};
   using Answer = UsagesAnswer;
   std::string prefix;
   Repository after = {};
@@ -709,14 +709,14 @@ struct NamedGarbage {
   friend bool operator==(const NamedGarbage&, const NamedGarbage&) = default;
 };
 struct GarbageAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 45, .name = "garbage", .since = 6};
+  static constexpr Wire kWire{.type = 45, .name = "garbage"};
   std::vector<NamedGarbage> sums;  // in byte order; the last page has fewer than kPageMax
   auto fields(this auto& s) { return std::tie(s.now, s.sums); }
   friend bool operator==(const GarbageAnswer&, const GarbageAnswer&) = default;
 };
 /// The shard's unreferenced blobs, by the repositories whose names start with `prefix`.
 struct ListGarbage {
-  static constexpr Wire kWire{.type = 45, .name = "list_garbage", .since = 6};
+  static constexpr Wire kWire{.type = 45, .name = "list_garbage"};
   using Answer = GarbageAnswer;
   std::string prefix;
   Repository after = {};
@@ -726,7 +726,7 @@ struct ListGarbage {
 };
 
 struct SharesAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 46, .name = "shares", .since = 6};
+  static constexpr Wire kWire{.type = 46, .name = "shares"};
   std::vector<ShareRow> shares;  // one for each digest
   std::uint64_t open_bytes = 0;  // of the AllowanceRow's parts that still wait for an index
   std::uint64_t excess_bytes = 0;
@@ -735,7 +735,7 @@ struct SharesAnswer : AnswerBase {
 };
 /// What these digests contribute to the repository's usage, and its allowance.
 struct GetShares {
-  static constexpr Wire kWire{.type = 46, .name = "get_shares", .since = 6};
+  static constexpr Wire kWire{.type = 46, .name = "get_shares"};
   using Answer = SharesAnswer;
   Repository repository;
   std::vector<Digest> digests = {};  // at most kPageMax
@@ -745,14 +745,14 @@ struct GetShares {
 };
 
 struct ReferrersCachedAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 47, .name = "referrers_cached", .since = 6};
+  static constexpr Wire kWire{.type = 47, .name = "referrers_cached"};
   bool is_cached = false;
   auto fields(this auto& s) { return std::tie(s.now, s.is_cached); }
   friend bool operator==(const ReferrersCachedAnswer&, const ReferrersCachedAnswer&) = default;
 };
 /// See NoteReferrersCached.
 struct GetReferrersCached {
-  static constexpr Wire kWire{.type = 47, .name = "get_referrers_cached", .since = 6};
+  static constexpr Wire kWire{.type = 47, .name = "get_referrers_cached"};
   using Answer = ReferrersCachedAnswer;
   Repository repository;
   Digest subject;
@@ -770,7 +770,7 @@ struct ManifestUse {
   friend bool operator==(const ManifestUse&, const ManifestUse&) = default;
 };
 struct ManifestsAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 41, .name = "manifests", .since = 5};
+  static constexpr Wire kWire{.type = 41, .name = "manifests"};
   std::vector<ManifestUse> manifests;
   std::optional<NamedManifest> last;  // where the next page starts; none: this is the last
   auto fields(this auto& s) { return std::tie(s.now, s.manifests, s.last); }
@@ -778,7 +778,7 @@ struct ManifestsAnswer : AnswerBase {
 };
 /// Selects from the shard's next kPageMax manifests.
 struct ListManifests {
-  static constexpr Wire kWire{.type = 41, .name = "list_manifests", .since = 5};
+  static constexpr Wire kWire{.type = 41, .name = "list_manifests"};
   using Answer = ManifestsAnswer;
   bool uncounted = false;  // otherwise those that are cached, and that no index lists
   std::optional<NamedManifest> after = {};
@@ -789,7 +789,7 @@ struct ListManifests {
 
 /// The repository's first manifest from this digest on, if it is not deleted.
 struct SeekManifest {
-  static constexpr Wire kWire{.type = 44, .name = "seek_manifest", .since = 5};
+  static constexpr Wire kWire{.type = 44, .name = "seek_manifest"};
   using Answer = ManifestsAnswer;
   NamedManifest from;
   auto fields(this auto& s) { return std::tie(s.from); }
@@ -804,7 +804,7 @@ struct RawRow {
   friend bool operator==(const RawRow&, const RawRow&) = default;
 };
 struct LeftoversAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 42, .name = "leftovers", .since = 5};
+  static constexpr Wire kWire{.type = 42, .name = "leftovers"};
   std::vector<RawRow> rows;  // only aliases have their value
   std::string next;  // empty after the last page
   auto fields(this auto& s) { return std::tie(s.now, s.rows, s.next); }
@@ -812,7 +812,7 @@ struct LeftoversAnswer : AnswerBase {
 };
 /// Of the shard's next kPageMax rows of that kind, those that is_leftover() accepts.
 struct ListLeftovers {
-  static constexpr Wire kWire{.type = 42, .name = "list_leftovers", .since = 5};
+  static constexpr Wire kWire{.type = 42, .name = "list_leftovers"};
   using Answer = LeftoversAnswer;
   Leftover kind = Leftover::kMetainfo;
   Duration keep{};
@@ -824,7 +824,7 @@ struct ListLeftovers {
 
 /// The query was malformed or belongs to another shard, or a row could not be read.
 struct ErrorAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 255, .name = "error", .since = 1};
+  static constexpr Wire kWire{.type = 255, .name = "error"};
   std::uint8_t code = 0;  // kraken::Code
   std::string detail;
   auto fields(this auto& s) { return std::tie(s.now, s.code, s.detail); }

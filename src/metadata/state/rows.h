@@ -29,7 +29,7 @@ namespace kraken::metadata::state {
 struct PushId {
   Duration time{};
   std::uint64_t random = 0;
-  /// Since version 3, a reserved `random` marks the import of a manifest from a backend. Its references protect blobs
+  /// A reserved `random` marks the import of a manifest from a backend. Its references protect blobs
   /// from collection, but need no blob record and grant no access: an upstream's manifest can list any digest.
   static PushId for_import(Duration time) { return {time, UINT64_MAX}; }
   bool is_import() const { return random == UINT64_MAX; }
@@ -57,7 +57,7 @@ struct Holder {
   friend bool operator==(const Holder&, const Holder&) = default;
 };
 
-/// In BlobRow::backends since version 3: an upstream supplied the blob, and no pushed manifest references it.
+/// In BlobRow::backends: an upstream supplied the blob, and no pushed manifest references it.
 inline constexpr std::string_view kCacheMarker = "~";
 
 /// Family `blob`. No row: deleted, or never there.
@@ -129,16 +129,16 @@ struct PurgeRow {
   friend bool operator==(const PurgeRow&, const PurgeRow&) = default;
 };
 
-/// Where a shard's walk for what version 1 left behind is. Persisted: do not renumber.
+/// Where a shard's walk is. Persisted: do not renumber.
 enum class WalkStage : std::uint8_t {
-  kIndexes = 1,  // the images that version 1's indexes name become manifests of their repository
+  kIndexes = 1,  // the images that indexes name only as blobs become manifests of their repository
   kIndexed = 2,  // waits for the other shards, whose indexes may need blobs of this one
   kBlobs = 3,    // what nothing refers to gets its task
   kDone = 4,
 };
 
-/// Family `blob`, one a shard: how far its leader's walk for what version 1 left behind has come (src/metadata/upgrade_walk.h). No row: it has not
-/// begun. A later place compares greater.
+/// Family `blob`, one a shard: how far its leader's walk has come, which prepares blobs without a collection row for garbage collection
+/// (src/migrations/walk.h). No row: it has not begun. A later place compares greater.
 struct WalkRow {
   WalkStage stage = WalkStage::kIndexes;
   Repository repository = {};       // of `last`, where that is an index
@@ -167,7 +167,7 @@ enum class Origin : std::uint8_t {
 };
 std::string_view name(Origin origin);
 
-/// Rows written before version 3 have the default value.
+/// A row that was stored without one has the default value.
 struct Provenance {
   Origin origin = Origin::kPushed;
   std::uint64_t time_ms = 0;  // Unix time of the original push, or in a manifest's tombstone of the delete; 0: unknown
@@ -181,7 +181,7 @@ struct Provenance {
 
 std::string_view name(TagAction action);
 
-/// Who changed a tag, when and why. Empty before version 3.
+/// Who changed a tag, when and why. Empty where the entry did not say.
 struct TagChange {
   TagAction action = TagAction::kUnknown;
   std::uint64_t time_ms = 0;  // Unix time on the node that proposed it
@@ -204,7 +204,7 @@ struct TagMove {
 };
 
 /// Encodes a row's tombstone flag (bit 0), and whether its provenance (bit 1) and a tag's move (bit 2) follow. A row
-/// with neither keeps the bytes of version 1, also inside answers and outcomes.
+/// with neither has only the byte 0 or 1 there, also inside answers and outcomes.
 template <class Row>
 struct RowFlags {
   Row& row;
@@ -263,7 +263,7 @@ struct ManifestRow {
 struct ReferrerRow {
   std::string media_type;
   std::uint64_t size = 0;      // bytes of the manifest
-  bool described = false;      // else the two below are in the manifest alone: too long, or pushed before version 2
+  bool described = false;      // else the two below are in the manifest alone: too long, or stored by PutManifest
   std::string artifact_type;   // "": it has none
   std::string annotations;     // a JSON object; "": it has none
   std::string pushed_as = {};  // as PushedAs has it; "": by its SHA-256
@@ -374,7 +374,7 @@ struct GarbageSumRow {
   friend bool operator==(const GarbageSumRow&, const GarbageSumRow&) = default;
 };
 
-/// Family `manifest`, one per shard from cluster version 5. Older commands have their newer effects only once it exists.
+/// Family `manifest`, one per shard. CountManifests creates it, and some commands write more once it exists.
 struct UpkeepRow {
   Duration since{};
   std::uint64_t uncounted_at = 0;  // the last revision that may have left a manifest uncounted; 0: all are counted
@@ -488,7 +488,7 @@ struct TaskRow {
   std::uint32_t failures = 0;
   std::string error;  // of the last failure, at most kTaskErrorBytesMax
   std::optional<Claim> claim;
-  /// From version 3 on, the target of a kNotify may have a second line, which describes the client's request.
+  /// The target of a kNotify may have a second line, which describes the client's request.
   std::string_view target_name() const { return std::string_view(target).substr(0, kind == TaskKind::kNotify ? target.find('\n') : target.size()); }
   bool is_open() const { return kind == TaskKind::kWriteBackTag && tag_revision == kOpenRevision; }
   auto fields(this auto& s) {

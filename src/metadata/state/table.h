@@ -36,7 +36,6 @@ struct Table {
   using Row = Value;
 
   RequiredText name;
-  std::uint32_t since;  // the first cluster version that writes it
   RequiredText about;
   RequiredText shown;  // by `kraken inspect`: a format string for the key's parts
   InBackups backup;

@@ -15,12 +15,12 @@ consteval bool are_tables_valid() {
   for_each_table([&](const auto& table) {
     const std::pair place(table.kFamily, table.kKind);
     // Kind 00 belongs to consensus/group.
-    is_valid = is_valid && table.since > 0 && table.kKind != 0 && std::ranges::count(places, place) == 0;
+    is_valid = is_valid && table.kKind != 0 && std::ranges::count(places, place) == 0;
     places.push_back(place);
   });
   return is_valid;
 }
-static_assert(are_tables_valid(), "each table needs a version, and a kind of its own in its family");
+static_assert(are_tables_valid(), "each table needs a kind of its own in its family");
 
 // Instead of codec::kVersion: the name it was pushed by follows.
 constexpr std::uint8_t kNamedReferrer = 2;

@@ -22,7 +22,6 @@ inline constexpr RequiredText kWithTag = "With the tag", kWithManifest = "With t
 
 inline constexpr Table<kv::Family::kTag, 0x01, TagKey, TagRow> kTags{
     .name = "tag",
-    .since = 1,
     .about = "Tag row",
     .shown = "{}:{}",
     .backup = saved("Push time and order, author of the last move; tombstones"),
@@ -30,7 +29,6 @@ inline constexpr Table<kv::Family::kTag, 0x01, TagKey, TagRow> kTags{
 
 inline constexpr Table<kv::Family::kTag, 0x02, Key<Repository, Digest, TagName>, std::optional<PushedAs>>
     kTagsByManifest{.name = "tag_by_manifest",
-                    .since = 1,
                     .about = "Index of tags by manifest: empty, or a pushed-as row",
                     .shown = "{}@{} is tagged {}",
                     .backup = saved("The SHA-512 name of a push"),
@@ -38,7 +36,6 @@ inline constexpr Table<kv::Family::kTag, 0x02, Key<Repository, Digest, TagName>,
 
 inline constexpr Table<kv::Family::kTag, 0x03, TagKey, TagVersionRow> kTagVersions{
     .name = "tag_version",
-    .since = 2,
     .about = "Tag version row, for cross-cluster replication",
     .shown = "{}:{} replication version",
     .backup = saved("Unchanged stamps, also of deleted tags"),
@@ -46,7 +43,6 @@ inline constexpr Table<kv::Family::kTag, 0x03, TagKey, TagVersionRow> kTagVersio
 
 inline constexpr Table<kv::Family::kTag, 0x04, TagKey, ElsewhereRow> kElsewhere{
     .name = "elsewhere",
-    .since = 2,
     .about = "Elsewhere row: the cached value of a backend's tag",
     .shown = "{}:{} in a backend",
     .backup = not_saved("Read from the backend again"),
@@ -54,7 +50,6 @@ inline constexpr Table<kv::Family::kTag, 0x04, TagKey, ElsewhereRow> kElsewhere{
 
 inline constexpr Table<kv::Family::kTag, 0x05, TagKey, DeletedTagRow> kDeletedTags{
     .name = "deleted_tag",
-    .since = 2,
     .about = "Deleted tag row: the tag's value at its last deletion",
     .shown = "{}:{} deleted",
     .backup = not_saved("Deleted images are in older backups"),
@@ -62,7 +57,6 @@ inline constexpr Table<kv::Family::kTag, 0x05, TagKey, DeletedTagRow> kDeletedTa
 
 inline constexpr Table<kv::Family::kTag, 0x06, TagKey, PulledRow> kTagPulls{
     .name = "pulled",
-    .since = 2,
     .about = "Pulled row: time of the last pull, within a day",
     .shown = "{}:{} last pulled",
     .backup = kPullTimes,
@@ -70,7 +64,6 @@ inline constexpr Table<kv::Family::kTag, 0x06, TagKey, PulledRow> kTagPulls{
 
 inline constexpr Table<kv::Family::kTag, 0x07, Key<std::string>, SettingRow> kSettings{
     .name = "setting",
-    .since = 2,
     .about = "Setting row, in shard 0 only",
     .shown = "setting=\"{}\"",
     .backup = saved("Only the kinds in this table"),
@@ -78,7 +71,6 @@ inline constexpr Table<kv::Family::kTag, 0x07, Key<std::string>, SettingRow> kSe
 
 inline constexpr Table<kv::Family::kTag, 0x08, TagKey, NoValue> kOpenTasks{
     .name = "open_task",
-    .since = 2,
     .about =
         "Empty: a write-back task with tag revision 2^64 - 1 is pending, so pushes add no other. Claiming, postponing "
         "or finishing it deletes this row and gives the task the tag's revision",
@@ -87,19 +79,17 @@ inline constexpr Table<kv::Family::kTag, 0x08, TagKey, NoValue> kOpenTasks{
     .ends = kWithTask};
 
 inline constexpr Table<kv::Family::kTag, 0x09, Key<Repository, Terminated<TagName>, std::uint8_t>, TagHistoryRow>
-    kTagHistory{.name = "tag_history",
-                .since = 3,
-                .about =
-                    "History row: a replaced or deleted value. The last byte is its sequence modulo 100, or 100 while "
-                    "the newest row is a deletion",
-                .shown = "{}:{} history",
-                .backup = saved("From 0.4.0, as `history` in the tag's record. Restoring it needs cluster version 4, "
-                                "and starts its 90 days again"),
-                .ends = "After `gc.history`, 90 days"};
+    kTagHistory{
+        .name = "tag_history",
+        .about =
+            "History row: a replaced or deleted value. The last byte is its sequence modulo 100, or 100 while "
+            "the newest row is a deletion",
+        .shown = "{}:{} history",
+        .backup = saved("As `history` in the tag's record, which may be absent. A restore starts its 90 days again"),
+        .ends = "After `gc.history`, 90 days"};
 
 inline constexpr Table<kv::Family::kTag, 0x13, Key<>, RevisionBaseRow> kRevisionBase{
     .name = "revision_base",
-    .since = 3,
     .about = "`u64`, added to every log index of a restored shard",
     .shown = "revision base",
     .backup = kRebuilt,
@@ -107,7 +97,6 @@ inline constexpr Table<kv::Family::kTag, 0x13, Key<>, RevisionBaseRow> kRevision
 
 inline constexpr Table<kv::Family::kManifest, 0x01, ManifestKey, ManifestRow> kManifests{
     .name = "manifest",
-    .since = 1,
     .about = "Manifest row",
     .shown = "{}@{}",
     .backup = saved("Untagged manifests and tombstones"),
@@ -115,7 +104,6 @@ inline constexpr Table<kv::Family::kManifest, 0x01, ManifestKey, ManifestRow> kM
 
 inline constexpr Table<kv::Family::kManifest, 0x02, Key<Repository, Terminated<Digest>, Digest>, ReferrerRow>
     kReferrers{.name = "referrer",
-               .since = 2,
                .about = "Referrer row. The first digest is the subject",
                .shown = "{}@{} referrer={}",
                .backup = saved("In its manifest's record"),
@@ -123,7 +111,6 @@ inline constexpr Table<kv::Family::kManifest, 0x02, Key<Repository, Terminated<D
 
 inline constexpr Table<kv::Family::kManifest, 0x03, Key<Repository, Digest, Digest>, NoValue> kListings{
     .name = "listed",
-    .since = 2,
     .about = "Empty: the second digest is an index that lists the first",
     .shown = "{}@{} is listed by {}",
     .backup = kRebuilt,
@@ -131,22 +118,16 @@ inline constexpr Table<kv::Family::kManifest, 0x03, Key<Repository, Digest, Dige
 
 inline constexpr Table<kv::Family::kManifest, 0x04, Key<Repository>, ReferrersIndexed> kReferrersIndexed{
     .name = "referrers_indexed",
-    .since = 2,
     .about = "Referrers indexed row: indexing progress",
     .shown = "\"{}\" referrers indexed",
     .backup = kRebuilt,
     .ends = "By cleanup, once the repository is empty"};
 
-inline constexpr Table<kv::Family::kManifest, 0x05, Key<Repository>, UsageRow> kUsages{.name = "usage",
-                                                                                       .since = 5,
-                                                                                       .about = "Usage row",
-                                                                                       .shown = "{} usage",
-                                                                                       .backup = kRebuilt,
-                                                                                       .ends = kWithLastManifest};
+inline constexpr Table<kv::Family::kManifest, 0x05, Key<Repository>, UsageRow> kUsages{
+    .name = "usage", .about = "Usage row", .shown = "{} usage", .backup = kRebuilt, .ends = kWithLastManifest};
 
 inline constexpr Table<kv::Family::kManifest, 0x06, ManifestKey, ShareRow> kShares{
     .name = "share",
-    .since = 5,
     .about = "Share row: the digest's part in that usage",
     .shown = "{}@{} share",
     .backup = kRebuilt,
@@ -154,7 +135,6 @@ inline constexpr Table<kv::Family::kManifest, 0x06, ManifestKey, ShareRow> kShar
 
 inline constexpr Table<kv::Family::kManifest, 0x07, ManifestKey, PulledRow> kManifestPulls{
     .name = "manifest_pulled",
-    .since = 5,
     .about = "Pulled row of a cached manifest",
     .shown = "{}@{} last pulled",
     .backup = kPullTimes,
@@ -162,7 +142,6 @@ inline constexpr Table<kv::Family::kManifest, 0x07, ManifestKey, PulledRow> kMan
 
 inline constexpr Table<kv::Family::kManifest, 0x08, Key<>, UpkeepRow> kUpkeep{
     .name = "upkeep",
-    .since = 5,
     .about = "Upkeep row. Once it exists, metainfo goes with its blob, and each use renews a member row",
     .shown = "upkeep",
     .backup = kRebuilt,
@@ -170,14 +149,12 @@ inline constexpr Table<kv::Family::kManifest, 0x08, Key<>, UpkeepRow> kUpkeep{
 
 inline constexpr Table<kv::Family::kManifest, 0x09, Key<Repository>, AllowanceRow> kAllowances{
     .name = "allowance",
-    .since = 6,
     .about = "Allowance row: what the repository may still add at its quota",
     .shown = "{} allowance",
     .backup = kPerCluster,
     .ends = kWithLastManifest};
 inline constexpr Table<kv::Family::kManifest, 0x0a, ManifestKey, GoneRow> kReleased{
     .name = "released",
-    .since = 6,
     .about = "Gone row: the manifest was deleted with its index, and a client may still delete it",
     .shown = "{}@{} released",
     .backup = kPerCluster,
@@ -185,7 +162,6 @@ inline constexpr Table<kv::Family::kManifest, 0x0a, ManifestKey, GoneRow> kRelea
 
 inline constexpr Table<kv::Family::kManifest, 0x0b, ManifestKey, NoValue> kReferrersCached{
     .name = "referrers_cached",
-    .since = 6,
     .about = "Empty: the catalog has had all of the upstream's referrers of this cached manifest",
     .shown = "{}@{} referrers cached",
     .backup = kRebuilt,
@@ -193,7 +169,6 @@ inline constexpr Table<kv::Family::kManifest, 0x0b, ManifestKey, NoValue> kRefer
 
 inline constexpr Table<kv::Family::kBlob, 0x01, Key<Digest>, BlobRow> kBlobs{
     .name = "blob",
-    .since = 1,
     .about = "Blob row",
     .shown = "{}",
     .backup = saved("The bytes of each blob that a manifest needs or that is kept without one"),
@@ -203,7 +178,6 @@ inline constexpr Table<kv::Family::kBlob, 0x01, Key<Digest>, BlobRow> kBlobs{
 
 inline constexpr Table<kv::Family::kBlob, 0x02, Key<Digest, PushId>, MarkRow> kMarks{
     .name = "mark",
-    .since = 1,
     .about = "Mark row",
     .shown = "{} mark={}",
     .backup = kRebuilt,
@@ -211,7 +185,6 @@ inline constexpr Table<kv::Family::kBlob, 0x02, Key<Digest, PushId>, MarkRow> kM
 
 inline constexpr Table<kv::Family::kBlob, 0x03, MemberKey, GoneRow> kGone{
     .name = "gone",
-    .since = 2,
     .about = "Gone row",
     .shown = "{} deleted from {}",
     .backup = saved("The repositories that have deleted a blob"),
@@ -219,7 +192,6 @@ inline constexpr Table<kv::Family::kBlob, 0x03, MemberKey, GoneRow> kGone{
 
 inline constexpr Table<kv::Family::kBlob, 0x04, Key<Digest>, CollectionRow> kCollections{
     .name = "collection",
-    .since = 2,
     .about = "Collection row",
     .shown = "{} collection",
     .backup = saved("Whether a blob is kept without a manifest"),
@@ -227,15 +199,13 @@ inline constexpr Table<kv::Family::kBlob, 0x04, Key<Digest>, CollectionRow> kCol
 
 inline constexpr Table<kv::Family::kBlob, 0x05, Key<>, WalkRow> kWalk{
     .name = "walk",
-    .since = 2,
-    .about = "Walk row: progress of the upgrade scan of version 1 data",
-    .shown = "upgrade scan of version 1 data",
+    .about = "Walk row: progress of the upgrade scan for blobs without a collection row",
+    .shown = "upgrade scan",
     .backup = kRebuilt,
     .ends = kFixed};
 
 inline constexpr Table<kv::Family::kBlob, 0x06, MemberKey, MemberRow> kMembers{
     .name = "member",
-    .since = 2,
     .about = "Member row; an empty repository means all repositories",
     .shown = "{} is in {}",
     .backup = saved("The repositories that have a blob"),
@@ -243,21 +213,18 @@ inline constexpr Table<kv::Family::kBlob, 0x06, MemberKey, MemberRow> kMembers{
 
 inline constexpr Table<kv::Family::kBlob, 0x07, Key<Digest, std::string>, PurgeRow> kPurges{
     .name = "purge",
-    .since = 2,
     .about = "Purge row: the blob is being deleted from the backend of that name",
     .shown = "{} being deleted from {}",
     .backup = kRebuilt,
     .ends = kWithTask};
 inline constexpr Table<kv::Family::kBlob, 0x08, Key<Digest>, GarbageRow> kGarbage{
     .name = "garbage",
-    .since = 6,
     .about = "Garbage row: the repository that is charged for an unreferenced blob",
     .shown = "{} unreferenced",
     .backup = kPerCluster,
     .ends = "With the blob, or its first reference"};
 inline constexpr Table<kv::Family::kBlob, 0x09, Key<Repository>, GarbageSumRow> kGarbageSums{
     .name = "garbage_sum",
-    .since = 6,
     .about = "Garbage sum row: the repository's garbage rows in this shard",
     .shown = "{} unreferenced",
     .backup = kPerCluster,
@@ -265,7 +232,6 @@ inline constexpr Table<kv::Family::kBlob, 0x09, Key<Repository>, GarbageSumRow> 
 
 inline constexpr Table<kv::Family::kMetainfo, 0x01, Key<Digest>, MetainfoRow> kMetainfos{
     .name = "metainfo",
-    .since = 1,
     .about = "Metainfo row",
     .shown = "{}",
     .backup = saved("The piece length, which preserves the infohash"),
@@ -273,7 +239,6 @@ inline constexpr Table<kv::Family::kMetainfo, 0x01, Key<Digest>, MetainfoRow> kM
 
 inline constexpr Table<kv::Family::kMetainfo, 0x02, Key<HashedName>, AliasRow> kAliases{
     .name = "alias",
-    .since = 2,
     .about = "Alias row: maps a SHA-512 to its content",
     .shown = "alias={}",
     .backup = saved("SHA-512 names; a restore checks them against the bytes"),
@@ -281,7 +246,6 @@ inline constexpr Table<kv::Family::kMetainfo, 0x02, Key<HashedName>, AliasRow> k
 
 inline constexpr Table<kv::Family::kMetainfo, 0x03, Key<HashedName>, GoneRow> kUnusedAliases{
     .name = "unused_alias",
-    .since = 5,
     .about = "Gone row: when the alias was first found without content",
     .shown = "unused alias={}",
     .backup = kRebuilt,
@@ -289,25 +253,19 @@ inline constexpr Table<kv::Family::kMetainfo, 0x03, Key<HashedName>, GoneRow> kU
 
 inline constexpr Table<kv::Family::kRef, 0x01, Key<Digest, Repository, Digest, PushId>, RefRow> kRefs{
     .name = "ref",
-    .since = 1,
     .about = "Ref row: the second digest is a manifest that needs the first",
     .shown = "{} for {}@{} push={}",
     .backup = kRebuilt,
     .ends = kWithManifest};
 
 inline constexpr Table<kv::Family::kTask, 0x01, Key<TaskKey>, TaskRow> kTasks{
-    .name = "task", .since = 1, .about = "Task row", .shown = "{}", .backup = kPendingWork, .ends = kWithTask};
+    .name = "task", .about = "Task row", .shown = "{}", .backup = kPendingWork, .ends = kWithTask};
 
-inline constexpr Table<kv::Family::kPeer, 0x01, Key<InfoHash, PeerId>, PeerRow> kPeers{.name = "peer",
-                                                                                       .since = 1,
-                                                                                       .about = "Peer row",
-                                                                                       .shown = "{} {}",
-                                                                                       .backup = kPerCluster,
-                                                                                       .ends = "After five hours"};
+inline constexpr Table<kv::Family::kPeer, 0x01, Key<InfoHash, PeerId>, PeerRow> kPeers{
+    .name = "peer", .about = "Peer row", .shown = "{} {}", .backup = kPerCluster, .ends = "After five hours"};
 
 inline constexpr Table<kv::Family::kPeer, 0x02, Key<>, std::string> kPeerSweep{
     .name = "peer_sweep",
-    .since = 1,
     .about = "The key at which the sweep of expired peers resumes",
     .shown = "sweep",
     .backup = kPerCluster,

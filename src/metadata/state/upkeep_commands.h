@@ -23,7 +23,7 @@ struct SizedManifest {
 
 /// Counts manifests that were stored without sizes. Creates the shard's UpkeepRow.
 struct CountManifests {
-  static constexpr Wire kWire{.type = 81, .name = "count_manifests", .since = 5};
+  static constexpr Wire kWire{.type = 81, .name = "count_manifests"};
   std::vector<SizedManifest> manifests = {};
   std::uint64_t completes = 0;  // UpkeepRow::uncounted_at at the start of a scan that has now ended
   auto fields(this auto& s) { return std::tie(s.manifests, s.completes); }
@@ -33,7 +33,7 @@ struct CountManifests {
 
 /// Records pulls by digest. Skips manifests that are not cached.
 struct NoteManifestsPulled {
-  static constexpr Wire kWire{.type = 82, .name = "note_manifests_pulled", .since = 5};
+  static constexpr Wire kWire{.type = 82, .name = "note_manifests_pulled"};
   std::vector<NamedManifest> manifests;
   auto fields(this auto& s) { return std::tie(s.manifests); }
   ShardKey shard_key() const { return ShardKey::any(); }
@@ -43,7 +43,7 @@ struct NoteManifestsPulled {
 /// Removes a cached manifest with its tags, and leaves no tombstone. Refused if it was used within `idle`, or if an
 /// index lists it.
 struct ForgetCached {
-  static constexpr Wire kWire{.type = 83, .name = "forget_cached", .since = 5};
+  static constexpr Wire kWire{.type = 83, .name = "forget_cached"};
   Repository repository;
   Digest manifest;
   Duration idle{};
@@ -54,7 +54,7 @@ struct ForgetCached {
 
 /// An unreferenced blob waits at most `hold` from now for its collection.
 struct ShortenHold {
-  static constexpr Wire kWire{.type = 85, .name = "shorten_hold", .since = 5};
+  static constexpr Wire kWire{.type = 85, .name = "shorten_hold"};
   Digest digest;
   Duration hold{};
   auto fields(this auto& s) { return std::tie(s.digest, s.hold); }
@@ -64,7 +64,7 @@ struct ShortenHold {
 
 /// The repository gives up an unreferenced blob that others have too. One of those is charged for it instead.
 struct Disown {
-  static constexpr Wire kWire{.type = 86, .name = "disown", .since = 6};
+  static constexpr Wire kWire{.type = 86, .name = "disown"};
   Digest digest;
   Repository repository;
   auto fields(this auto& s) { return std::tie(s.digest, s.repository); }
@@ -74,7 +74,7 @@ struct Disown {
 
 /// The push of these parts has failed, so they no longer let others pass the quota; see AllowanceRow.
 struct EndAllowance {
-  static constexpr Wire kWire{.type = 87, .name = "end_allowance", .since = 6};
+  static constexpr Wire kWire{.type = 87, .name = "end_allowance"};
   Repository repository;
   std::vector<Digest> parts;
   auto fields(this auto& s) { return std::tie(s.repository, s.parts); }
@@ -84,7 +84,7 @@ struct EndAllowance {
 
 /// The catalog has every referrer that the upstream lists for this manifest. Refused unless that is cached.
 struct NoteReferrersCached {
-  static constexpr Wire kWire{.type = 88, .name = "note_referrers_cached", .since = 6};
+  static constexpr Wire kWire{.type = 88, .name = "note_referrers_cached"};
   Repository repository;
   Digest subject;
   auto fields(this auto& s) { return std::tie(s.repository, s.subject); }
@@ -115,7 +115,7 @@ enum class Leftover : std::uint8_t {
 
 /// Removes those of the rows that is_leftover() still accepts.
 struct RemoveLeftovers {
-  static constexpr Wire kWire{.type = 84, .name = "remove_leftovers", .since = 5};
+  static constexpr Wire kWire{.type = 84, .name = "remove_leftovers"};
   Leftover kind = Leftover::kMetainfo;
   Duration keep{};
   std::vector<std::string> keys = {};

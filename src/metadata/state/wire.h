@@ -1,9 +1,9 @@
 #pragma once
 // What a command, query or answer declares about itself, inside its struct:
 //
-//   kWire         its type number, its name and the first cluster version that has it
+//   kWire         its type number, its name, and whether it is new
 //   fields()      the fields of its first encoding, in order
-//   extensions()  optional: the fields added since, oldest first
+//   extensions()  optional: the fields added later, oldest first
 //   shard_key()   commands and queries only: the shard that executes it
 //
 // fields() and extensions() are templates that only the codec instantiates. The bytes are described in
@@ -20,15 +20,16 @@ namespace kraken::metadata::state {
 struct Wire {
   std::uint8_t type;  // stored in logs and sent between nodes: never change or reuse one
   std::string_view name;
-  std::uint32_t since;  // cluster version
+  /// The newest release lacks it, so it is not proposed until the upgrade is finished. Each release removes all marks.
+  bool is_new = false;
 };
 
 /// A field appended to an existing encoding. Trailing extensions that equal `T{}` are not written, so a command that
-/// does not use them keeps the bytes that older nodes read.
+/// does not use them keeps its bytes.
 template <class T>
 struct Extension {
   T& field;
-  std::uint32_t since;  // cluster version
+  bool is_new = false;  // as Wire's
 };
 
 /// Selects a shard. Points into the command or query that returned it, and must not outlive that.

@@ -25,7 +25,7 @@ void GoldenFile::expect_text(const std::string& name, const std::string& text) {
   checked_.insert(name);
   const auto line = lines_.find(name);
   ASSERT_TRUE(line != lines_.end()) << "missing from " << path_ << ": " << name << " " << text;
-  EXPECT_EQ(text, line->second) << path_ << ": " << name << " changed, which breaks stored data or older nodes";
+  EXPECT_EQ(text, line->second) << path_ << ": " << name << " changed, which breaks stored data or a rolling upgrade";
 }
 
 void GoldenFile::expect_bytes(const std::string& name, std::string_view bytes) { expect_text(name, to_hex(bytes)); }

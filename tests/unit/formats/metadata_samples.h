@@ -191,7 +191,7 @@ KR_SAMPLE(DeletedReferrersAnswer, s.now, s.manifests, s.last);
 KR_SAMPLE(ListDeletedReferrers, s.repository, s.subject, s.since, s.after);
 KR_SAMPLE(ErrorAnswer, s.now, s.code, s.detail);
 
-// Version 5
+// Usage and cleanup
 KR_SAMPLE(UsageRow, s.manifests, s.imported, s.bytes);
 KR_SAMPLE(ShareRow, s.uses, s.bytes, s.is_counted_manifest);
 KR_SAMPLE(UpkeepRow, s.since, s.uncounted_at);
@@ -214,7 +214,7 @@ KR_SAMPLE(UsagesAnswer, s.now, s.usages);
 KR_SAMPLE(ListUsages, s.prefix, s.after);
 KR_SAMPLE(SeekManifest, s.from);
 
-// Version 6
+// Quotas and cached referrers
 KR_SAMPLE(OpenPart, s.manifest, s.bytes, s.time);
 KR_SAMPLE(AllowanceRow, s.parts, s.excess_bytes);
 KR_SAMPLE(GarbageRow, s.repository, s.bytes);

@@ -65,19 +65,18 @@ TEST(SchemaPages, ListTheKeys) {
   for_each_table([&]<class T>(const T& table) {
     std::string parts;
     std::apply([&](const auto&... part) { ((parts += notation(part)), ...); }, typename T::Parts());
-    rows += fmt::format("| `{}` | `{}` | shard `{:02x}`{} | {} | {} |\n", std::string_view(table.name),
-                        kv::name(table.kFamily), table.kKind, parts, table.since, std::string_view(table.about));
+    rows += fmt::format("| `{}` | `{}` | shard `{:02x}`{} | {} |\n", std::string_view(table.name),
+                        kv::name(table.kFamily), table.kKind, parts, std::string_view(table.about));
   });
-  expect_table("metadata.md", "| Table | Family | Key | Since | Value |", rows);
+  expect_table("metadata.md", "| Table | Family | Key | Value |", rows);
 }
 
 TEST(SchemaPages, ListTheSettings) {
   std::string rows;
   for_each_setting_kind([&](const auto& kind) {
-    rows +=
-        fmt::format("| `{}` | {} | {} |\n", std::string_view(kind.prefix), kind.since, std::string_view(kind.about));
+    rows += fmt::format("| `{}` | {} |\n", std::string_view(kind.prefix), std::string_view(kind.about));
   });
-  expect_table("metadata.md", "| Prefix | Since | Rest of the name, and value |", rows);
+  expect_table("metadata.md", "| Prefix | Rest of the name, and value |", rows);
 }
 
 TEST(SchemaPages, SayWhatEndsEachKind) {

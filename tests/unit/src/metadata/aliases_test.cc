@@ -30,11 +30,9 @@ class Aliases : public testing::Test {
   ClientOptions options() {
     ClientOptions options;
     options.sparse_indexes = [](const Repository& in) { return in.str() == "mirror/app"; };
-    options.version = [this] { return version; };
     return options;
   }
 
-  std::uint32_t version = 2;
   const Repository repository = Repository::parse("library/app").value();
   FakePort port{Shards::make(8).value()};
   Client client{port, port.shards(), port.blocks, options()};
@@ -55,14 +53,6 @@ TEST_F(Aliases, AreKnownOnceTheyWerePut) {
   ASSERT_TRUE(run(put_alias(client, kName, kContent)));
   ASSERT_TRUE(run(put_alias(client, kName, kContent)));
   EXPECT_EQ(run(content_of(client, kName)).value(), kContent);
-}
-
-TEST_F(Aliases, AreNeitherPutNorAskedForBeforeVersion2) {
-  version = 1;
-  const auto before = port.proposals();
-  EXPECT_EQ(run(put_alias(client, kName, kContent)).error().code, Code::kInvalidArgument);
-  EXPECT_EQ(run(content_of(client, kName)).error().code, Code::kNotFound);
-  EXPECT_EQ(port.proposals(), before);
 }
 
 TEST_F(Aliases, AreTranslatedInAManifestAndNamedAsItDoes) {

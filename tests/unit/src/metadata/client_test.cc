@@ -93,7 +93,7 @@ class MetadataClient : public testing::Test {
   boost::asio::io_context loop_;
   FakePort port{Shards::make(8).value()};
   std::uint64_t random_ = 0;
-  Client client{port, port.shards(), port.blocks, {6s, 10s, [this] { return ++random_; }, {}}};
+  Client client{port, port.shards(), port.blocks, {6s, 10s, [this] { return ++random_; }}};
 };
 
 TEST_F(MetadataClient, ABlobThatWasPushedIsFoundWithItsMetainfo) {
@@ -189,12 +189,16 @@ TEST_F(MetadataClient, NamingAManifestThatIsThereIsOneProposal) {
   EXPECT_EQ(refs(), 4u);
 }
 
-TEST_F(MetadataClient, APushByDigestAloneThatIsThereProposesNothing) {
+TEST_F(MetadataClient, APushByDigestAloneThatIsThereOnlyRenewsItsPushTime) {
   push_blobs();
   ASSERT_EQ(push_image(image()).what, ManifestPushed::What::kStored);
   const std::uint64_t before = port.proposals();
-  EXPECT_EQ(push_image(image({})).what, ManifestPushed::What::kStored);
-  EXPECT_EQ(port.proposals(), before);
+  ManifestPush again = image({});
+  again.provenance = Provenance{Origin::kPushed, 1000};
+  EXPECT_EQ(push_image(again).what, ManifestPushed::What::kStored);
+  EXPECT_EQ(port.proposals() - before, 1u);
+  EXPECT_EQ(refs(), 4u);
+  EXPECT_EQ(run(client.get_manifest(app(), digest(0))).value().row->provenance.time_ms, 1000u);
   ManifestPush other = image({});
   other.repository = app("library/other");
   EXPECT_EQ(push_image(other).what, ManifestPushed::What::kStored);
@@ -242,50 +246,90 @@ TEST_F(MetadataClient, WhoMayOnlyAddTagsMovesNone) {
   other.manifest = digest(1);
   other.references = {digest(2)};
   other.keep = true;
-  for (const std::uint32_t version : {1U, 2U}) {
-    ClientOptions options;
-    options.version = [version] { return version; };
-    Client client_of_version{port, port.shards(), port.blocks, options};
-    for (const bool has_row : {false, true}) {  // a row is tagged by another command
-      const auto refused = run(push_manifest(client_of_version, other));
-      ASSERT_FALSE(refused) << version << has_row;
-      EXPECT_EQ(refused.error().code, Code::kDenied);
-      EXPECT_EQ(refused.error().detail, "library/app:v1 already exists, and you do not have permission to overwrite tags");
-      EXPECT_FALSE(run(client.get_tag(app(), tagged("new"))).value().row);
-      ManifestPush untagged = other;
-      untagged.tags.clear();
-      ASSERT_TRUE(run(push_manifest(client_of_version, untagged)));
-    }
+  for (const bool has_row : {false, true}) {  // a row is tagged by another command
+    const auto refused = run(push_manifest(client, other));
+    ASSERT_FALSE(refused) << has_row;
+    EXPECT_EQ(refused.error().code, Code::kDenied);
+    EXPECT_EQ(refused.error().detail, "library/app:v1 already exists, and you do not have permission to overwrite tags");
+    EXPECT_FALSE(run(client.get_tag(app(), tagged("new"))).value().row);
+    ManifestPush untagged = other;
+    untagged.tags.clear();
+    ASSERT_TRUE(run(push_manifest(client, untagged)));
   }
   ManifestPush again = image({tagged(), tagged("new")});
   again.keep = true;
   EXPECT_EQ(push_image(again).what, ManifestPushed::What::kStored);
 }
 
-TEST_F(MetadataClient, ProposesOnlyWhatTheClusterVersionSupports) {
-  std::uint32_t version = 1;
-  ClientOptions options;
-  options.version = [&version] { return version; };
-  Client gated{port, port.shards(), port.blocks, options};
-  state::AddRef add_ref{digest(1), {app(), digest(2), {}}};
-  EXPECT_TRUE(run(gated.propose(add_ref)));
+// The state machine knows neither of these two, so it answers kMalformed to those that reach it.
+struct NewCommand {
+  static constexpr state::Wire kWire{.type = 200, .name = "new_command", .is_new = true};
+  Digest blob;
+  auto fields(this auto& s) { return std::tie(s.blob); }
+  state::ShardKey shard_key() const { return blob; }
+};
 
-  add_ref.members_only = true;  // a version 2 extension of a version 1 command
-  const auto needs_version_2 = [&](const auto& command) {
-    version = 1;
+struct ExtendedCommand {
+  static constexpr state::Wire kWire{.type = 201, .name = "extended_command"};
+  Digest blob;
+  bool released_field = false;
+  bool new_field = false;
+  auto fields(this auto& s) { return std::tie(s.blob); }
+  auto extensions(this auto& s) {
+    return std::tuple(state::Extension{.field = s.released_field}, state::Extension{.field = s.new_field, .is_new = true});
+  }
+  state::ShardKey shard_key() const { return blob; }
+};
+
+TEST_F(MetadataClient, ProposesNothingNewUntilTheUpgradeIsFinished) {
+  bool is_finished = false;
+  ClientOptions options;
+  options.is_upgrade_finished = [&is_finished] { return is_finished; };
+  Client gated{port, port.shards(), port.blocks, options};
+  EXPECT_FALSE(gated.is_upgrade_finished());
+  EXPECT_TRUE(client.is_upgrade_finished());
+  EXPECT_TRUE(run(gated.propose(ExtendedCommand{digest(1), false, false})));
+  EXPECT_TRUE(run(gated.propose(ExtendedCommand{digest(1), true, false})));
+  EXPECT_EQ(port.proposals(), 2u);
+
+  const auto waits = [&](const auto& command) {
+    is_finished = false;
     const auto before = port.proposals();
     for (const auto& refused : {run(gated.propose(command)), run(gated.propose_to(port.shards().of(digest(1)), command))}) {
       ASSERT_FALSE(refused) << command.kWire.name;
       EXPECT_EQ(refused.error().code, Code::kUnavailable);
-      EXPECT_TRUE(refused.error().detail.contains("requires cluster version 2"));
+      EXPECT_TRUE(refused.error().detail.contains(command.kWire.name)) << refused.error().detail;
+      EXPECT_TRUE(refused.error().detail.contains("`kraken rollout finish`")) << refused.error().detail;
     }
     EXPECT_EQ(port.proposals(), before);
-    version = 2;
+    is_finished = true;
     EXPECT_TRUE(run(gated.propose(command)));
     EXPECT_EQ(port.proposals(), before + 1);
   };
-  needs_version_2(add_ref);
-  needs_version_2(state::Mount{digest(1), app()});
+  waits(NewCommand{digest(1)});
+  waits(ExtendedCommand{digest(1), false, true});
+}
+
+TEST_F(MetadataClient, ProposesNothingWhileItMayNotButStillReads) {
+  bool may = false;
+  ClientOptions options;
+  options.may_propose = [&may]() -> Result<> {
+    if (!may) return fail(Code::kUnavailable, "not yet");
+    return {};
+  };
+  options.is_upgrade_finished = [] { return false; };
+  Client gated{port, port.shards(), port.blocks, options};
+  const ShardId shard = gated.shards().at(0);
+  for (const auto& refused : {run(gated.propose_to(shard, state::Tick{})), run(gated.propose(NewCommand{digest(1)}))}) {
+    ASSERT_FALSE(refused);
+    EXPECT_EQ(refused.error().code, Code::kUnavailable);
+    EXPECT_EQ(refused.error().detail, "not yet");
+  }
+  EXPECT_EQ(port.proposals(), 0u);
+  EXPECT_TRUE(run(gated.get_tag(app(), tagged())));
+  may = true;
+  EXPECT_TRUE(run(gated.tick(shard)));
+  EXPECT_EQ(port.proposals(), 1u);
 }
 
 TEST_F(MetadataClient, AProtectedTagNeitherMovesNorGoes) {

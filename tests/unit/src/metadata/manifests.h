@@ -40,7 +40,9 @@ class Manifests : public testing::Test {
     state::Commit commit;
     commit.digest = digest;
     commit.push = mark;
-    commit.generation = run(client_.arrive(digest, mark)).value().generation;
+    commit.generation = is_unwatched_
+                            ? run(client_.propose(state::Arrive{digest, mark})).value().blob.value().generation
+                            : run(client_.arrive(digest, mark)).value().generation;
     commit.holders = {{StoreId(StoreId::Raw{1}), "origin0", false}};
     commit.metainfo.digest = digest;
     commit.metainfo.length = 1;
@@ -74,6 +76,25 @@ class Manifests : public testing::Test {
     push.tags = std::move(tags);
     return run(push_manifest(client_, std::move(push), reader_));
   }
+  /// By a PutManifest without extensions: what an index names is a blob like any other, and no row keeps it listed.
+  Digest push_bare(const std::string& body, std::vector<TagName> tags = {tag()}) {
+    const Digest digest = push_blob(body);
+    const ManifestPush parsed = push_of(repository(), digest, body.size(), Manifest::parse(body, "").value());
+    state::PutManifest put;
+    put.repository = repository();
+    put.manifest = digest;
+    put.push = client_.new_push(port_.now());
+    put.media_type = parsed.media_type;
+    put.size = parsed.size;
+    put.references = parsed.references;
+    put.tags = std::move(tags);
+    std::vector<Digest> held = parsed.references;
+    held.push_back(digest);
+    for (const Digest& one : held)
+      EXPECT_TRUE(run(client_.propose(state::AddRef{one, {repository(), digest, put.push}})).value().done());
+    EXPECT_TRUE(run(client_.propose(put)).value().done());
+    return digest;
+  }
   bool has(const Digest& manifest, Repository in = repository()) {
     return run(client_.get_manifest(std::move(in), manifest)).value().row.has_value();
   }
@@ -85,12 +106,11 @@ class Manifests : public testing::Test {
   FakePort port_{Shards::make(8).value()};
   std::map<Digest, std::string> contents_;
   bool sparse_ = false;
-  std::uint32_t version_ = 2;
+  bool is_unwatched_ = false;  // blobs get no collection row
   std::uint64_t random_ = 0;
   ClientOptions options() {
     ClientOptions options;
     options.random = [this] { return ++random_; };
-    options.version = [this] { return version_; };
     options.sparse_indexes = [this](const Repository&) { return sparse_; };
     options.from_remotes = [this](MissingImages missing) { return from_tokyo(std::move(missing)); };
     return options;

@@ -78,13 +78,12 @@ TEST_F(Reach, EveryThingThatIsMissingIsNamedAndNothingIsThere) {
 
 TEST_F(Reach, AChildThatWasDeletedComesBackWithTheNextPushOfItsIndex) {
   const Digest image = push_image_blobs("x");
-  const Digest inner = push_blob(index({image}));
+  push_bare(this->image("x"), {});
+  const Digest inner = push_bare(index({image}), {});
   const std::string outer = index({inner}, media_type::kOciIndex);
-  version_ = 1;  // which lets images go that an index lists
-  ASSERT_EQ(push(outer).value().what, ManifestPushed::What::kStored);
-  ASSERT_TRUE(run(client_.delete_manifest(repository(), image)));
+  push_bare(outer);
+  ASSERT_TRUE(run(client_.propose(state::DeleteManifest{repository(), image})).value().done());
   ASSERT_FALSE(has(image));
-  version_ = 2;
   ASSERT_EQ(push(outer, repository(), {tag("v2")}).value().what, ManifestPushed::What::kStored);
   EXPECT_TRUE(has(image));
   EXPECT_TRUE(has_tag(tag("v2")));

@@ -55,7 +55,6 @@ class Replicated : public testing::Test {
   }
   ClientOptions options() {
     ClientOptions options;
-    options.version = [this] { return version; };
     options.cluster = [] { return kHere; };
     options.remotes = [this](const Change& change) {
       changes.push_back(change);
@@ -81,7 +80,6 @@ class Replicated : public testing::Test {
     return run(client.list_tasks(client.shards().of(repository), all)).value().tasks.size();
   }
 
-  std::uint32_t version = 2;
   std::vector<Change> changes;
   std::string conflict;
   const Digest one = Digest::of("one");
@@ -128,12 +126,6 @@ TEST_F(Replicated, ADeleteIsTakenAndAManifestStaysWhileATagNamesIt) {
   ASSERT_TRUE(run(drop_untagged(client, repository, one, kThere)));
   EXPECT_FALSE(run(client.get_manifest(repository, one)).value().row);
   ASSERT_TRUE(run(drop_untagged(client, repository, one, kThere))) << "a repeat is none the worse";
-}
-
-TEST_F(Replicated, NothingIsTakenBeforeVersion2) {
-  version = 1;
-  EXPECT_EQ(take(one).error().code, Code::kUnavailable);
-  EXPECT_EQ(run(drop_untagged(client, repository, one, kThere)).error().code, Code::kUnavailable);
 }
 
 }  // namespace

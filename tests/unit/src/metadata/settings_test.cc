@@ -101,7 +101,7 @@ TEST_F(ClusterSettings, AnUpdateDoesNotOverwriteWhatItCannotRead) {
 }
 
 TEST_F(ClusterSettings, AKindThatIsNotListedCannotBeWritten) {
-  constexpr SettingKind<> kUnlisted{.prefix = "policy/new/", .since = 6, .about = "", .backup = kSaved, .ends = ""};
+  constexpr SettingKind<> kUnlisted{.prefix = "policy/new/", .about = "", .backup = kSaved, .ends = ""};
   EXPECT_EQ(wait(settings_.put(kUnlisted.of("a"), "")).error().code, Code::kInternal);
 }
 
@@ -111,7 +111,7 @@ TEST(SettingKinds, BackupsKeepWhatOperatorsWrote) {
         "access/revoked-name/agent/a", "agent/a/", "cache/pins/a:v1", "expiry/revoked-agent/a/", "policy/robot/r",
         "policy/disabled/user:a", "policy/quota/a", "policy/block/d/d"})
     EXPECT_TRUE(is_saved_setting(name)) << name;
-  for (const char* name : {"join/a", "default/access/rule/a", "backup/state", "jobs/runs/a", "other"})
+  for (const char* name : {"join/a", "default/access/rule/a", "backup/state", "jobs/runs/a", "gc/paused", "other"})
     EXPECT_FALSE(is_saved_setting(name)) << name;
 }
 

@@ -11,7 +11,7 @@ const Digest kLayer = digest(1);
 const Digest kManifest = digest(2);
 const Digest kOther = digest(3);
 
-/// One shard whose tasks are run as its leader runs them, in a cluster where version 2 is in force.
+/// One shard whose tasks are run as its leader runs them.
 class Collection : public testing::Test {
  protected:
   Collection() { world.collects = true; }
@@ -170,10 +170,10 @@ TEST_F(Collection, ATaskThatIsPutOffIsStillTheBlobsOnlyOne) {
   EXPECT_EQ(world.apply(Collect{kLayer, task.key, task.row.revision, kGrace}).refusal, Refusal::kNoTask);
 }
 
-/// A cluster that ran version 1 until now.
-class CollectionSinceVersion2 : public Collection {
+/// Blobs that came by Arrive, and so have no collection row.
+class CollectionOfUnwatched : public Collection {
  protected:
-  CollectionSinceVersion2() {
+  CollectionOfUnwatched() {
     world.collects = false;
     push_image();
     world.push_blob(kOther, {1, 2});
@@ -182,17 +182,17 @@ class CollectionSinceVersion2 : public Collection {
   }
 };
 
-TEST_F(CollectionSinceVersion2, AnImageFromBeforeKeepsItsBytesWhenItIsDeletedOrPushedAgain) {
+TEST_F(CollectionOfUnwatched, AnImageFromBeforeKeepsItsBytesWhenItIsDeletedOrPushedAgain) {
   const std::uint64_t generation = world.apply(ArriveIn{{kLayer, world.push()}, repository()}).blob.value().generation;
   EXPECT_GT(generation, 0u);
   ASSERT_TRUE(world.apply(DeleteManifest{repository(), kManifest, false, false}).done());
   for (int day = 0; day < 5; ++day) pass(kHold);
-  EXPECT_EQ(state_of(kLayer), BlobState::kLive) << "an index of version 1 may reach it without a reference";
+  EXPECT_EQ(state_of(kLayer), BlobState::kLive) << "an index may reach it without a reference";
   EXPECT_EQ(state_of(kManifest), BlobState::kLive);
   EXPECT_TRUE(world.tasks().empty());
 }
 
-TEST_F(CollectionSinceVersion2, WhatWasThereBeforeStaysUntilSomebodySearchesForIt) {
+TEST_F(CollectionOfUnwatched, WhatWasThereBeforeStaysUntilSomebodySearchesForIt) {
   for (int day = 0; day < 5; ++day) pass(kHold);
   ASSERT_EQ(state_of(kOther), BlobState::kLive);
   EXPECT_TRUE(unneeded(true).empty());
@@ -215,7 +215,7 @@ TEST_F(CollectionSinceVersion2, WhatWasThereBeforeStaysUntilSomebodySearchesForI
   EXPECT_EQ(state_of(kLayer), BlobState::kLive);
 }
 
-TEST_F(CollectionSinceVersion2, OnceTheWalkHasComeToBlobsADeletedImageFromBeforeGoesLikeAnyOther) {
+TEST_F(CollectionOfUnwatched, OnceTheWalkHasComeToBlobsADeletedImageFromBeforeGoesLikeAnyOther) {
   ASSERT_TRUE(world.apply(Enlist{{}, kHold, {WalkStage::kBlobs, {}, {}}}).done());
   ASSERT_TRUE(world.apply(DeleteManifest{repository(), kManifest, false, false}).done());
   run_due();
@@ -224,7 +224,7 @@ TEST_F(CollectionSinceVersion2, OnceTheWalkHasComeToBlobsADeletedImageFromBefore
   EXPECT_EQ(state_of(kLayer), std::nullopt);
 }
 
-TEST_F(CollectionSinceVersion2, AWalkNeverGoesBack) {
+TEST_F(CollectionOfUnwatched, AWalkNeverGoesBack) {
   const WalkRow later{WalkStage::kIndexes, repository("team/b"), digest(1)};
   const WalkRow earlier{WalkStage::kIndexes, repository("team/a"), digest(2)};
   EXPECT_FALSE(world.ask(GetWalk{}).row);
@@ -236,7 +236,7 @@ TEST_F(CollectionSinceVersion2, AWalkNeverGoesBack) {
   EXPECT_EQ(world.ask(GetWalk{}).row.value().stage, WalkStage::kIndexed);
 }
 
-TEST_F(CollectionSinceVersion2, EntriesOfVersion1WriteWhatVersion1Would) {
+TEST_F(CollectionOfUnwatched, ArriveAndRemoveRefPlanNoCollection) {
   world.arrive(kOther, world.push());
   const PushId push = world.push();
   world.add_ref(kOther, kManifest, push);

@@ -65,7 +65,7 @@ TEST_F(History, KeepsValuesWhoseAuthorIsUnknown) {
   put("v1", 0, {});
   const std::uint64_t first = world.index;
   put("v1", 1);
-  put("v1", 0, {});  // from a node that has not heard of version 3 yet
+  put("v1", 0, {});  // an entry without a change
   const auto history = of("v1").history;
   ASSERT_EQ(history.size(), 2u);
   EXPECT_EQ(history[0].change.actor, "alice");

@@ -88,7 +88,7 @@ TEST_F(Keep, WhatIsAttachedStaysAsLongAsItsSubject) {
   EXPECT_TRUE(world.apply(remove).done());
 }
 
-TEST_F(Keep, ACommandWithoutItHasTheBytesOfVersion1) {
+TEST_F(Keep, ACommandWithoutItHasTheShortestEncoding) {
   Retag command{repository(), {tag()}, kOld, {}, {}};
   const std::string before = encode(Command(command));
   command.keep = command.tags;

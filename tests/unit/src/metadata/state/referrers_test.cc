@@ -57,7 +57,7 @@ TEST(Referrers, OfOlderReleasesAreFoundBeforeAndAfterTheyGetRows) {
   EXPECT_FALSE(world.ask(ListReferrers{repository(), kSubject, {}, 1}).indexed);
   EXPECT_EQ(world.apply(IndexReferrers{repository()}).removed, kIndexedAtOnce);
   EXPECT_EQ(listed(world), sorted(all)) << "half of them have rows";
-  // A node that has not heard of the new version pushes as before.
+  // By PutManifest, not PutReferrer.
   ASSERT_TRUE(world.apply(signature(world, 99, world.push())).done());
   all.push_back(99);
   EXPECT_LT(world.apply(IndexReferrers{repository()}).removed, kIndexedAtOnce);
@@ -136,7 +136,7 @@ TEST(Indexes, OfOlderReleasesKeepItOnceTheyHaveRows) {
   ASSERT_TRUE(world.apply(index_of(world, 7, {image})).done());
   ASSERT_TRUE(world.apply(IndexReferrers{repository()}).done());
   EXPECT_EQ(world.apply(DeleteManifest{repository(), image}).refusal, Refusal::kReferenced);
-  // From a node that has not heard of the new version.
+  // By PutManifest, not PutReferrer.
   ASSERT_TRUE(world.apply(index_of(world, 8, {image})).done());
   ASSERT_TRUE(world.apply(DeleteManifest{repository(), digest(7)}).done());
   EXPECT_EQ(world.apply(DeleteManifest{repository(), image}).detail, digest(8).str());
