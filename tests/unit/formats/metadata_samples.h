@@ -52,12 +52,9 @@ KR_SAMPLE(PeerRow, s.ip, s.port, s.complete, s.expires);
 KR_SAMPLE(Arrive, s.digest, s.push, s.mark_for);
 KR_SAMPLE(Commit, s.digest, s.push, s.generation, s.holders, s.metainfo, s.owners, s.write_back, s.mark_for);
 KR_SAMPLE(Renew, s.digest);
-KR_SAMPLE(Expire, s.digest, s.push);
 KR_SAMPLE(AddRef, s.digest, s.ref, Later{s.members_only});
 KR_SAMPLE(RemoveRef, s.digest, s.ref);
 KR_SAMPLE(Verified, s.digest, s.ref);
-KR_SAMPLE(Condemn, s.digest);
-KR_SAMPLE(Delete, s.digest, s.grace);
 KR_SAMPLE(DeleteBlob, s.digest);
 KR_SAMPLE(ArriveIn, s.digest, s.push, s.mark_for, s.repository, s.is_kept, Later{s.is_charged});
 KR_SAMPLE(Mount, s.digest, s.repository);
@@ -194,7 +191,7 @@ KR_SAMPLE(DeletedReferrersAnswer, s.now, s.manifests, s.last);
 KR_SAMPLE(ListDeletedReferrers, s.repository, s.subject, s.since, s.after);
 KR_SAMPLE(ErrorAnswer, s.now, s.code, s.detail);
 
-// Version 5
+// Usage and cleanup
 KR_SAMPLE(UsageRow, s.manifests, s.imported, s.bytes);
 KR_SAMPLE(ShareRow, s.uses, s.bytes, s.is_counted_manifest);
 KR_SAMPLE(UpkeepRow, s.since, s.uncounted_at);
@@ -217,7 +214,7 @@ KR_SAMPLE(UsagesAnswer, s.now, s.usages);
 KR_SAMPLE(ListUsages, s.prefix, s.after);
 KR_SAMPLE(SeekManifest, s.from);
 
-// Version 6
+// Quotas and cached referrers
 KR_SAMPLE(OpenPart, s.manifest, s.bytes, s.time);
 KR_SAMPLE(AllowanceRow, s.parts, s.excess_bytes);
 KR_SAMPLE(GarbageRow, s.repository, s.bytes);
