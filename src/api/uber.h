@@ -41,7 +41,6 @@ inline constexpr struct Origin {
   }
   Route locations = route(kGet, "/blobs/<digest>/locations", kAuthenticated, kShow);
   Route get_blob = route(kGet, "/namespace/<ns>/blobs/<digest>", kMayPull, kReadBlob);
-  Route arriving = route(kRead, "/namespace/<ns>/blobs/<digest>/arriving", kMayPull, kReadBlob);
   Route prefetch = route(kPost, "/namespace/<ns>/blobs/<digest>/prefetch", kMayPull, kPrefetch);
   Route replicate = route(kPost, "/namespace/<ns>/blobs/<digest>/remote/<remote>", kAdmin, kAdminister);
   Route head_blob = route(kHead, "/internal/namespace/<ns>/blobs/<digest>", kMayPull, kReadBlob);

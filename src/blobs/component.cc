@@ -39,15 +39,9 @@ std::string Component::new_name() {
   return to_hex(std::span(reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size()));
 }
 
-const PieceLengths& Component::piece_lengths() const {
-  for (std::uint32_t i = 0; i < options_.earlier_piece_lengths.size(); ++i)
-    if (!metadata_.knows(i + 2)) return options_.earlier_piece_lengths[i];
-  return options_.piece_lengths;
-}
-
 std::uint64_t Component::blob_bytes_max() const {
   std::uint64_t longest = 0;
-  for (const auto& [size, length] : piece_lengths().table()) longest = std::max(longest, length);
+  for (const auto& [size, length] : options_.piece_lengths.table()) longest = std::max(longest, length);
   return longest * kPiecesMax;
 }
 
@@ -87,7 +81,7 @@ Ingest Component::ingest_into(std::shared_ptr<blob::Upload> upload, std::shared_
 net::Task<std::shared_ptr<const CachedMetaInfo>> Component::metainfo(Digest digest) {
   // A blob that is collected and pushed again gets today's piece length, so any other may be outdated.
   auto cached = metainfo_cache_.get(digest);
-  if (cached && cached->metainfo.piece_length == piece_lengths().of(cached->metainfo.length)) co_return cached;
+  if (cached && cached->metainfo.piece_length == options_.piece_lengths.of(cached->metainfo.length)) co_return cached;
   auto read = co_await metadata_.get_metainfo(digest);
   if (cached && (!read || read->piece_length == cached->metainfo.piece_length)) co_return cached;
   KR_CO_TRY(auto found, std::move(read));

@@ -59,10 +59,6 @@ class Component {
   }
   std::size_t owners_count() const { return std::min(options_.max_replica, ring_.get()->size()); }
   std::size_t write_quorum() const { return owners_count() / 2 + 1; }
-  /// Earlier releases know neither piece hashes nor growing blobs.
-  bool shares_growing_blobs() const {
-    return metadata_.knows(4) || (metadata_.knows(3) && options_.all_nodes_upgraded());
-  }
 
  protected:
   /// A pointer to the component that keeps the whole service alive.
@@ -84,7 +80,6 @@ class Component {
   std::vector<std::string> fetchers(const Digest& digest) const;
   static std::string new_name();
   std::uint64_t blob_bytes_max() const;
-  const PieceLengths& piece_lengths() const;
 
   Resources& resources_;
   const Options& options_ = resources_.options;

@@ -55,7 +55,6 @@ net::Task<http::ClientResponse> HttpPeers::ask(std::string label, Ask ask) {
     }
   }
   const bool probe = ask.probe;
-  const bool is_new = ask.is_new;
   http::ClientRequest request;
   request.method = ask.method;
   request.host = found->host;
@@ -88,7 +87,6 @@ net::Task<http::ClientResponse> HttpPeers::ask(std::string label, Ask ask) {
   const std::string_view code = response.headers.first(kCodeHeader);
   if (found->by_way && response.status == 404 && code.empty())
     co_return fail(Code::kUnavailable, "node {} is unreachable from this node, and {} does not relay requests to it", label, found->host);
-  if (is_new && response.status == 404 && code.empty()) co_return fail(Code::kUnsupported, "node {} runs an older release that does not support this request", label);
   unsigned number = 0;
   if (std::from_chars(code.data(), code.data() + code.size(), number).ec == std::errc() && number <= 255) {
     error.code = static_cast<Code>(number);
@@ -134,7 +132,7 @@ net::Task<std::string> HttpPeers::zone(std::string label) {
 net::Task<bool> HttpPeers::has_room(std::string label) {
   Ask what{.target = "/internal/v1/store", .timeout = std::chrono::seconds(3), .probe = true};
   KR_CO_TRY(auto response, co_await ask(std::move(label), std::move(what)));
-  const bool full = response.headers.has(kFullHeader);  // nodes of the first release do not say
+  const bool full = response.headers.has(kFullHeader);
   KR_CO_CHECK(co_await response.read_all(64 * 1024));
   co_return !full;
 }
@@ -203,7 +201,7 @@ net::Task<void> HttpPeers::let_go(std::string label, Digest digest, std::uint64_
 
 net::Task<void> HttpPeers::write_back(std::string label, Digest digest, std::string place) {
   Ask what{.method = http::Method::kPost, .target = fmt::format("{}/write_back?place={}", blob_target(digest), http::query_escape(place)),
-           .timeout = kFetchTimeout, .is_new = true};
+           .timeout = kFetchTimeout};
   auto done = co_await ask_store(std::move(label), std::move(what));
   if (!done) co_return std::unexpected(std::move(done).error());
   co_return Result<>();
@@ -213,7 +211,7 @@ net::Task<void> HttpPeers::refresh(std::string label, std::string name, Digest d
   Ask what{.method = http::Method::kPost,
            .target = fmt::format("{}/refresh?namespace={}&patience_ms={}", blob_target(digest), http::query_escape(name),
                                  patience / std::chrono::milliseconds(1)),
-           .timeout = kFetchTimeout, .is_new = true};
+           .timeout = kFetchTimeout};
   auto done = co_await ask_store(std::move(label), std::move(what));
   if (!done) co_return std::unexpected(std::move(done).error());
   co_return Result<>();
@@ -222,7 +220,7 @@ net::Task<void> HttpPeers::refresh(std::string label, std::string name, Digest d
 net::Task<content::SourcePtr> HttpPeers::open_coming(std::string label, std::string name, Digest digest, std::uint64_t offset,
                                                      std::optional<std::uint64_t> length) {
   Ask what{.target = fmt::format("{}/coming?namespace={}&offset={}", blob_target(digest), http::query_escape(name), offset),
-           .timeout = kFetchTimeout, .is_new = true};
+           .timeout = kFetchTimeout};
   if (length) what.target += fmt::format("&length={}", *length);
   KR_CO_TRY(auto response, co_await ask(label, std::move(what)));
   std::uint64_t size = 0;
@@ -236,8 +234,7 @@ net::Task<content::SourcePtr> HttpPeers::open_coming(std::string label, std::str
 
 net::Task<TorrentInfo> HttpPeers::describe(std::string label, HashRequest request, GoesOn goes_on) {
   Ask what{.target = fmt::format("{}/hashes?namespace={}&of={}&known={}&wait={:d}&stream={:d}", blob_target(request.digest), http::query_escape(request.name),
-                                 static_cast<int>(request.of), request.query.known, request.query.waits, goes_on != nullptr),
-           .is_new = true};
+                                 static_cast<int>(request.of), request.query.known, request.query.waits, goes_on != nullptr)};
   if (request.of == HashRequest::Of::kPush) what.timeout = kPusherSilenceMax;
   KR_CO_TRY(auto response, co_await ask(std::move(label), std::move(what)));
   for (Result<TorrentInfo> info = fail(Code::kProtocol, "the description of the blob is empty");;) {
@@ -250,7 +247,7 @@ net::Task<TorrentInfo> HttpPeers::describe(std::string label, HashRequest reques
 
 net::Task<void> HttpPeers::copy(std::string label, std::string name, Digest digest, std::string transfer) {
   Ask what{.method = http::Method::kPost, .target = fmt::format("{}/copy?namespace={}&transfer={}", blob_target(digest), http::query_escape(name), transfer),
-           .timeout = kFetchTimeout, .is_new = true};
+           .timeout = kFetchTimeout};
   KR_CO_CHECK(co_await ask_store(std::move(label), std::move(what)));
   co_return Result<>();
 }

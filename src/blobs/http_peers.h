@@ -49,7 +49,6 @@ class HttpPeers final : public Peers {
     Body body{};
     Duration timeout = std::chrono::seconds(10);
     bool probe = false;  // dials in any case, and a failure is not remembered
-    bool is_new = false;  // the first release does not know the request
   };
   /// Any status but 2xx as an error, with the code that the other node had.
   net::Task<http::ClientResponse> ask(std::string label, Ask ask);

@@ -34,7 +34,7 @@ struct Body {
   int fd = -1;  // stays open until the call returns
   /// Without `bytes`: the file's length, once that is more than was sent, or final.
   std::function<net::Task<std::uint64_t>(std::uint64_t sent)> grown{};
-  /// Sent with the bytes, unless null. Nodes of the first release would take them for part of the blob.
+  /// Sent with the bytes, unless null.
   std::shared_ptr<const Midstates> midstates{};
   bool is_fetched = false;  // from a backend, so it may use a part of the reserve
 };
@@ -77,7 +77,7 @@ class Peers {
   /// kNotFound: the node answers, and has no such file.
   virtual net::Task<Held> have(std::string label, Digest digest) = 0;
   /// The bytes into the node's uploads/, where they wait, checked against the digest, for `place`. kDigestMismatch, kDiskFull.
-  /// Without a digest it is `place` that checks them; nodes of the first release refuse that.
+  /// Without a digest it is `place` that checks them.
   virtual net::Task<void> stage(std::string label, std::string transfer, std::optional<Digest> digest, Body body) = 0;
   /// What was staged into blobs/, synced. kNotFound: nothing was, or it is gone.
   /// REQUIRES for this and put: `Arrive`, or the record, was acknowledged.
@@ -92,8 +92,8 @@ class Peers {
   virtual net::Task<void> fetch(std::string label, Digest digest) = 0;
   /// The node, no owner in the ring of this epoch, lets go of its copy: Replicas::let_go_here.
   virtual net::Task<void> let_go(std::string label, Digest digest, std::uint64_t epoch) = 0;
-  /// The node writes its copy to the backend: BackendCache::write_back_here. For this and the next, kUnsupported: the node is of a release without
-  /// backends.
+  /// The node writes its copy to the backend: BackendCache::write_back_here. For this and the next, kUnsupported: the node's configuration
+  /// lacks the backend.
   virtual net::Task<void> write_back(std::string label, Digest digest, std::string place) = 0;
   /// The node gets the blob from the backend, for the cluster: BackendCache::refresh_here.
   virtual net::Task<void> refresh(std::string label, std::string name, Digest digest, Duration patience) = 0;

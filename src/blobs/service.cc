@@ -24,7 +24,7 @@ class Service::Impl : public Resources {
   SwarmCopies copies{*this, replicas, uploads};
   Placement placement{*this, replicas, copies};
   BackendCache cache{*this, replicas, uploads, stored, hashes, copies};
-  Reader reader{*this, stored, uploads, cache};
+  Reader reader{*this, stored, cache};
   Describer describer{*this, uploads, stored, hashes, cache};
   Collector collector{*this};
 };

@@ -57,7 +57,6 @@ struct Options {
   std::string self;                                // this node's label
   std::size_t max_replica = 3;
   PieceLengths piece_lengths;
-  std::vector<PieceLengths> earlier_piece_lengths;  // entry i replaces them while the cluster version is i + 1
   std::uint32_t uploads_max = 512;                 // sessions with bytes at a time
   Duration upload_moves = std::chrono::minutes(1);  // one that was written to within this gives its place to no other
   Duration upload_ttl = std::chrono::hours(6);     // a session, or staged bytes, that nobody touched for this long go
@@ -73,7 +72,6 @@ struct Options {
   std::uint32_t write_backs_max = 8;               // of this node at a time
   std::uint64_t short_of_space_bytes = 1u << 30;   // with less than this above the reserve, space is short
   std::function<bool(const std::string& label)> responds = [](const std::string&) { return true; };  // as of the last second
-  std::function<bool()> all_nodes_upgraded = [] { return false; };                                     // the same
   std::function<std::shared_ptr<UploadMeter>(UploadId, Repository, std::string user)> meter = {};
 };
 

@@ -44,7 +44,6 @@ struct ReadOptions {
   enum class From : std::uint8_t {
     kAnywhere,
     kStored,  // nothing is fetched: the nodes' disks, or an agent's cache
-    kPush,    // an upload that this node is receiving. kPending: its size is not known yet
   };
   From from = From::kAnywhere;
   /// A blob that is not stored yet is opened only once it is whole and verified.

@@ -108,15 +108,6 @@ net::Task<void> get_blob(Shared context, http::Exchange& exchange) {
   co_return co_await send_blob(context, exchange, *range ? 206 : 200, std::move(headers), blob.digest, *source);
 }
 
-/// Ours (docs/design/peer-protocol.md): what is being pushed to this node. HEAD only asks whether it is.
-net::Task<void> arriving(Shared context, http::Exchange& exchange) {
-  KR_CO_CHECK(Repository::parse(exchange.param(0)));
-  KR_CO_TRY(const content::Checked blob, blob_of(*context, exchange));
-  KR_CO_TRY(const auto source, co_await context->store.open(blob.permit, blob.digest, {.from = content::ReadOptions::From::kPush}));
-  if (exchange.request().method == http::Method::kHead) co_return co_await exchange.reply(202);
-  co_return co_await send_blob(context, exchange, 200, {{"Content-Type", "application/octet-stream"}}, blob.digest, *source);
-}
-
 net::Task<void> head_blob(Shared context, http::Exchange& exchange) {
   KR_CO_TRY(const content::Checked blob, blob_of(*context, exchange));
   const std::string local = exchange.request().query("local").value_or("false");
@@ -233,7 +224,6 @@ void add_routes(http::Router& router, Context context) {
   const auto add = [&](const http::Route& route, auto handler) { add_route(router, route, std::bind_front(handler, shared)); };
   add(api::kOrigin.locations, locations);
   add(api::kOrigin.get_blob, get_blob);
-  add(api::kOrigin.arriving, arriving);
   add(api::kOrigin.prefetch, prefetch);
   add(api::kOrigin.replicate, replicate);
   add(api::kOrigin.head_blob, head_blob);

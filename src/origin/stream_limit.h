@@ -1,5 +1,5 @@
 #pragma once
-// Agents before 0.4.0 take a private stream of a growing blob. Only a few may; the others wait for its swarm.
+// Uber Kraken's clients download a whole blob from one node, also while it grows. Only a few may; the others wait.
 // Threads: any.
 
 #include <map>

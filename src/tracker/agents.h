@@ -5,7 +5,7 @@
 //   POST /agents   {"name", "address", "port"?, "problem"?, "health"?}   its API, what it waits for, and AgentHealth
 //                  {"name", "address", "leaves": true, "except"?}   I stop, or now report to the node with that label
 //   200 {"nodes": [HOST, ...], "ready", "agents", "p2p": {"access": "on" | "off"}?}: see ClusterInfo; "agents" is
-//   how many report to this node. Or 400 with an error message. Earlier releases answer 404, or send only "p2p".
+//   how many report to this node. Or 400 with an error message. Uber Kraken's trackers answer 404.
 //
 // In memory, of the node that was told: one that restarts hears of its agents within half a minute. Threads: any.
 

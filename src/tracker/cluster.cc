@@ -91,7 +91,6 @@ net::Task<std::shared_ptr<const CachedMetaInfo>> ClusterMetaInfo::metainfo(conte
 }
 
 net::Task<MetaInfoSource::Described> ClusterMetaInfo::describe(content::Permit permit, Digest digest, HashQuery query) {
-  if (!blobs_.describer.shares_growing_blobs()) co_return co_await MetaInfoSource::describe(std::move(permit), digest, query);
   KR_CO_CHECK(store_.check(permit, digest));
   Described described;
   KR_CO_TRY(described.info, co_await blobs_.describer.describe(permit.name(), digest, query));

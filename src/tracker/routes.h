@@ -67,11 +67,8 @@ class MetaInfoSource {
     TorrentInfo info;
     std::vector<std::string> nodes = {};  // if it is growing: their labels, the source first
   };
-  /// As blobs::Describer::describe. By default the metainfo alone.
-  virtual net::Task<Described> describe(content::Permit permit, Digest digest, HashQuery /*query*/) {
-    KR_CO_TRY(const auto known, co_await metainfo(std::move(permit), digest));
-    co_return Described{{known->metainfo}};
-  }
+  /// As blobs::Describer::describe.
+  virtual net::Task<Described> describe(content::Permit permit, Digest digest, HashQuery query) = 0;
 
   struct Blob {
     std::shared_ptr<const CachedMetaInfo> metainfo;

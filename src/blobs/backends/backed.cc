@@ -274,7 +274,7 @@ net::Task<bool> BackendCache::is_only_elsewhere(Digest digest) {
 }
 
 net::Task<void> BackendCache::plan_write_back(std::string name, Digest digest) {
-  if (options_.backends == nullptr || !metadata_.notes_backends()) co_return Result<>();
+  if (options_.backends == nullptr) co_return Result<>();
   // Eviction goes by a blob's repositories, and an upload that was skipped has not recorded this one.
   if (auto repository = Repository::parse(name); repository && !metadata_.members_only())
     KR_CO_CHECK(co_await metadata_.propose(metadata::state::Mount{digest, *std::move(repository)}));

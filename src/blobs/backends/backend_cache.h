@@ -43,7 +43,6 @@ class BackendCache : public Component {
   /// `refresh`, waiting until the blob is on the nodes.
   net::Task<void> restore(std::string name, Digest digest);
   /// `refresh` for a reader who takes the bytes as they come. kPending: they cannot be read before the blob is whole.
-  /// kUnsupported: the owners run an older release.
   net::Task<content::SourcePtr> open_coming(std::string name, Digest digest, std::uint64_t offset,
                                             std::optional<std::uint64_t> length);
   net::Task<content::SourcePtr> open_coming_here(std::string name, Digest digest, std::uint64_t offset,

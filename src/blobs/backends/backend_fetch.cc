@@ -23,7 +23,6 @@ constexpr Duration kDistrustFor = std::chrono::hours(1);
 net::Task<UploadHints> BackendCache::hints_for(std::string name, Digest digest) {
   UploadHints hints{.digest = digest, .bytes = std::nullopt, .is_kept = true};
   if (auto repository = Repository::parse(name)) hints.repository = *std::move(repository);
-  if (!metadata_.collects()) co_return hints;
   KR_CO_TRY(const auto needs, co_await metadata_.get_needs(digest));
   if (!needs.refs.empty() || !needs.collection || needs.collection->is_kept) co_return hints;
   hints.is_kept = false;
@@ -104,7 +103,7 @@ net::Task<void> BackendCache::begin_upload(Fetch& fetch, std::optional<std::uint
   hints.origin = UploadHints::Origin::kBackend;
   hints.bytes = bytes;
   hints.reserve = blob::Reserve::kHalf;
-  if (bytes) hints.piece_length = piece_lengths().of(*bytes);
+  if (bytes) hints.piece_length = options_.piece_lengths.of(*bytes);
   if (fetch.has_record) {
     KR_CO_TRY(const auto known, co_await metainfo(fetch.digest));
     hints.piece_length = known->metainfo.piece_length;
@@ -118,7 +117,7 @@ net::Task<void> BackendCache::begin_upload(Fetch& fetch, std::optional<std::uint
   if (!bytes) co_return Result<>();
   Run& run = *fetch.run;
   run.upload = fetch.session;
-  if (*bytes > 0 && shares_growing_blobs()) {
+  if (*bytes > 0) {
     KR_CO_TRY(const auto shared, hashes_.share(fetch.session, fetch.digest));
     run.upload = shared.session;
     run.growing = shared.blob;

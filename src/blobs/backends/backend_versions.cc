@@ -53,7 +53,7 @@ net::Task<std::optional<BackendVersion>> BackendVersions::current(Repository rep
 net::Task<> BackendVersions::write(Repository repository, TagName tag, Digest manifest) const {
   if (!tag.str().empty()) KR_CO_CHECK(co_await import_history({repository, tag}));  // before it is overwritten
   const backend::Place* const place = place_of(repository);
-  if (place == nullptr || !metadata_.records_origins()) co_return Result<>();
+  if (place == nullptr) co_return Result<>();
   KR_CO_TRY(const auto version, co_await current(repository, tag, manifest));
   if (!version) co_return Result<>();
   co_return co_await place->backend->put(
@@ -65,9 +65,7 @@ net::Task<> BackendVersions::import_history(QualifiedTag name) const {
   namespace state = metadata::state;
   const backend::Place* const place = backends_.for_tag(name.repository, name.tag);
   // After a restore, the backend's value may be the later one.
-  if (place == nullptr || !place->is_written || metadata_.pauses().outbound ||
-      !metadata_.supports(state::PrependHistory::kWire))
-    co_return Result<>();
+  if (place == nullptr || !place->is_written || metadata_.pauses().outbound) co_return Result<>();
   // In this order, the history includes any value that this cluster has written there.
   const auto there = co_await place->tag(name.repository, name.tag);
   if (!there) co_return is_absent_or_invalid(there.error()) ? Result<>() : std::unexpected(there.error());

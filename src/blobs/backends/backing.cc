@@ -43,10 +43,10 @@ net::Task<bool> serves(const backend::Place& place, Digest digest, std::uint64_t
   co_return true;
 }
 
-/// For a blob that was cached before version 3, or that a pushed image has referenced since.
+/// For a cached blob whose record lacks the marker: it never had one, or a pushed image has referenced the blob since.
 net::Task<void> mark_cached(const backend::Backends& backends, metadata::Client& metadata, Digest digest,
                             std::vector<BlobUser> users) {
-  if (users.empty() || !metadata.records_origins()) co_return must_stay(digest, "no configured backend has it");
+  if (users.empty()) co_return must_stay(digest, "no configured backend has it");
   const Repository& repository = users.front().repository;
   KR_CO_CHECK(co_await prove(*backends.for_blobs(repository.str()), metadata, repository, digest));
   KR_CO_CHECK(co_await metadata.backed(digest, std::string(metadata::state::kCacheMarker)));
@@ -62,11 +62,12 @@ net::Task<bool> is_being_purged(const backend::Place& place, metadata::Client& m
 }
 
 net::Task<void> note_source(const backend::Place& place, metadata::Client& metadata, Digest digest) {
-  if (!place.is_written && metadata.records_origins()) {
+  if (!place.is_written) {
     // Refused if a pushed manifest references the blob.
     KR_CO_CHECK(co_await metadata.propose(metadata::state::Backed{digest, std::string(metadata::state::kCacheMarker)}));
+    co_return Result<>();
   }
-  if (!place.is_written || place.has_shadow || !metadata.notes_backends()) co_return Result<>();
+  if (place.has_shadow) co_return Result<>();
   // An earlier record of the blob may have been collected while the bytes came.
   KR_CO_TRY(const bool is_going, co_await is_being_purged(place, metadata, digest));
   if (is_going) co_return Result<>();
@@ -107,9 +108,8 @@ net::Task<Left> leave_to_backend(const backend::Backends& backends, metadata::Cl
   KR_CO_TRY(const auto found, co_await metadata.get_blob(digest));
   KR_CO_CHECK(may_leave(digest, found, store, what));
   const metadata::BlobRow& row = *found.row;
-  const bool is_atomic = metadata.supports(state::Evict::kWire);
   KR_CO_TRY(const auto users, co_await metadata.get_users(digest));
-  if (users.size() >= (is_atomic ? state::kBlobUsersMax : state::kMembersShown)) {
+  if (users.size() >= state::kBlobUsersMax) {
     log::warn("blobs.not_evicted", "digest={} error=\"{} or more repositories use it\"", digest.str(), users.size());
     co_return must_stay(digest, "too many repositories use it");
   }
@@ -132,11 +132,8 @@ net::Task<Left> leave_to_backend(const backend::Backends& backends, metadata::Cl
     required.emplace(state::kCacheMarker);
   }
 
-  auto proposing =
-      is_atomic
-          ? metadata.propose(state::Evict{digest, store, row.generation, users, {required.begin(), required.end()}})
-          : metadata.propose(state::Leave{digest, store, row.generation, {}});
-  KR_CO_TRY(const auto outcome, co_await std::move(proposing));
+  const state::Evict command{digest, store, row.generation, users, {required.begin(), required.end()}};
+  KR_CO_TRY(const auto outcome, co_await metadata.propose(command));
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "eviction of " + digest.str()));
   co_return Left{.bytes = row.size, .lost_by = nullptr};
 }

@@ -17,9 +17,7 @@ net::Task<bool> belongs_to(const backend::Place& bucket, metadata::Client& metad
     KR_CO_TRY(const bool is_linked, co_await bucket.has(link));
     if (is_linked) co_return true;
   }
-  if (metadata.records_origins()) co_return false;
-  // Until manifests are imported, there are no references to go by.
-  co_return co_await may_lack_links(bucket, std::move(repository));
+  co_return false;
 }
 
 }  // namespace
@@ -30,7 +28,7 @@ net::Task<bool> is_used_by(metadata::Client& metadata, Repository repository, Di
 }
 
 net::Task<bool> may_lack_links(const backend::Place& place, Repository repository) {
-  if (!place.layout.has_links()) co_return true;  // earlier releases wrote none in this layout
+  if (!place.layout.has_links()) co_return true;  // objects in this layout may have been written without any
   KR_CO_TRY(const auto links, co_await place.backend->list(place.layout.manifest_links(repository), 1));
   if (!links.empty()) co_return false;
   if (!place.keeps_tags) co_return true;
@@ -49,10 +47,8 @@ net::Task<std::uint64_t> prove(const backend::Place& place, metadata::Client& me
 
   KR_CO_TRY(const bool is_purged, co_await is_being_purged(place, metadata, digest));
   if (is_purged) co_return none;
-  if (metadata.collects()) {
-    KR_CO_TRY(const auto needs, co_await metadata.get_needs(digest));
-    if (std::ranges::count(needs.gone, repository) > 0) co_return none;
-  }
+  KR_CO_TRY(const auto needs, co_await metadata.get_needs(digest));
+  if (std::ranges::count(needs.gone, repository) > 0) co_return none;
   if (place.is_written && metadata.members_only()) {
     KR_CO_TRY(const bool belongs, co_await belongs_to(place, metadata, std::move(repository), digest));
     if (!belongs) co_return none;

@@ -114,7 +114,7 @@ net::Task<TorrentInfo> Describer::describe(std::string name, Digest digest, Hash
 
 net::Task<TorrentInfo> Describer::describe_stored(Digest digest, metadata::BlobRow row) {
   KR_CO_TRY(TorrentInfo plain, co_await cached(digest));
-  if (plain.is_hashed() || !shares_growing_blobs()) co_return plain;
+  if (plain.is_hashed()) co_return plain;
   Search search{{.name = "", .digest = digest}};
   auto info = co_await net::with_deadline(100ms, ask_holders(search, row));
   co_return info && !info->growth ? *std::move(info) : std::move(plain);

@@ -1,6 +1,6 @@
-// A blob that comes from a backend or is being pushed, for a reader who does not wait for the whole of it: its bytes go
-// out as they come in, from the file of the upload that they fill, and the last of them once the digest matched. So
-// whoever gets a proper end has the right bytes.
+// A blob that comes from a backend, for a reader who does not wait for the whole of it: its bytes go out as they come
+// in, from the file of the upload that they fill, and the last of them once the digest matched. So whoever gets a
+// proper end has the right bytes.
 
 #include <algorithm>
 
@@ -25,8 +25,7 @@ std::unexpected<Error> not_verified() { return fail(Code::kPending, "the blob is
 class Growing final : public content::Source {
  public:
   /// With `ranges` it serves a lazy client, who gets unverified bytes also at the blob's end and ahead of the upload.
-  Growing(std::shared_ptr<Session> session, http::Range range, Duration patience,
-          std::shared_ptr<BackendRanges> ranges = nullptr)
+  Growing(std::shared_ptr<Session> session, http::Range range, Duration patience, std::shared_ptr<BackendRanges> ranges)
       : Source(*session->hints.bytes, range),
         session_(std::move(session)),
         patience_(patience),
@@ -116,11 +115,6 @@ Result<std::shared_ptr<Session>> Uploads::find_push(const Repository& repository
   if (newest->hints.bytes.value_or(0) == 0 || newest->received == 0)
     return fail(Code::kPending, "{} is being pushed", digest.str());
   return newest;
-}
-
-Result<SourcePtr> Uploads::open_arriving(const Repository& repository, const Digest& digest) const {
-  KR_TRY(const auto session, find_push(repository, digest));
-  return std::make_unique<Growing>(session, http::Range{0, *session->hints.bytes}, kPusherSilenceMax);
 }
 
 net::Task<SourcePtr> BackendCache::open_coming(std::string name, Digest digest, std::uint64_t offset,

@@ -72,9 +72,9 @@ Result<PieceHashes::Shared> PieceHashes::share(std::shared_ptr<Session> session,
     return found->second;
   const UploadHints& hints = session->hints;
   const auto blob = std::make_shared<GrowingBlob>();
-  KR_TRY(blob->layout,
-         TorrentInfo::growing(*hints.digest, *hints.bytes,
-                              hints.piece_length.value_or(piece_lengths().of(*hints.bytes)), {swarm, options_.self}));
+  KR_TRY(blob->layout, TorrentInfo::growing(*hints.digest, *hints.bytes,
+                                            hints.piece_length.value_or(options_.piece_lengths.of(*hints.bytes)),
+                                            {swarm, options_.self}));
   KR_CHECK(blob->feed.publish(blob->layout));
   blob->upload = session->upload;
   const Shared& shared = shared_[swarm] = {std::move(session), blob};

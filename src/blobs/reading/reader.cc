@@ -59,10 +59,6 @@ net::Task<std::uint64_t> Reader::stat(Checked blob) {
 }
 
 net::Task<SourcePtr> Reader::open(Checked blob, ReadOptions options) {
-  if (options.from == ReadOptions::From::kPush) {
-    KR_CO_TRY(const Repository repository, blob.permit.repository());
-    co_return uploads_.open_arriving(repository, blob.digest);
-  }
   KR_CO_TRY(const auto in, member(blob.permit));
   auto row = co_await record(blob, options.consistency);
   if (!row && row.error().code == Code::kNotFound && options.from == ReadOptions::From::kAnywhere && in &&
@@ -117,9 +113,8 @@ net::Task<SourcePtr> Reader::from_backend(Checked blob, ReadOptions options, std
   if (!attempt.must_be_verified) {
     auto coming = co_await cache_.open_coming(blob.permit.name(), blob.digest, attempt.offset, attempt.length);
     if (!coming && coming.error().code == Code::kNotFound) co_return std::unexpected(error);
-    // Its size is unknown, or its owners run an older release: then it has to be whole first.
-    if (coming || (coming.error().code != Code::kPending && coming.error().code != Code::kUnsupported))
-      co_return coming;
+    // A blob of unknown size has to be whole first.
+    if (coming || coming.error().code != Code::kPending) co_return coming;
   }
   KR_CO_CHECK(co_await fetch(blob, error, options.waits ? kRefreshMax : Duration::zero()));
   KR_CO_TRY(auto in, member(blob.permit));

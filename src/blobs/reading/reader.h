@@ -9,8 +9,8 @@ namespace kraken::blobs {
 
 class Reader final : public Component, public content::Blobs {
  public:
-  Reader(Resources& resources, ReplicaReader& stored, Uploads& uploads, BackendCache& cache)
-      : Component(resources), stored_(stored), uploads_(uploads), cache_(cache) {}
+  Reader(Resources& resources, ReplicaReader& stored, BackendCache& cache)
+      : Component(resources), stored_(stored), cache_(cache) {}
 
   /// `renew`, or else the size in the repository's backend.
   net::Task<std::uint64_t> stat(content::Checked blob) override;
@@ -37,7 +37,6 @@ class Reader final : public Component, public content::Blobs {
                                              std::optional<Error> missing, const content::Attempt& attempt);
 
   ReplicaReader& stored_;
-  Uploads& uploads_;
   BackendCache& cache_;
 };
 

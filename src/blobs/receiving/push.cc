@@ -167,7 +167,7 @@ net::Task<bool> Uploads::push(std::shared_ptr<Session> session, Digest digest) {
   session->complete = true;
   session->grown.notify();
   MetaInfo metainfo{.digest = digest, .length = upload->bytes(), .piece_length = 0, .piece_sums = {}};
-  metainfo.piece_length = session->hints.piece_length.value_or(piece_lengths().of(metainfo.length));
+  metainfo.piece_length = session->hints.piece_length.value_or(options_.piece_lengths.of(metainfo.length));
   metainfo.piece_sums = upload->piece_sums(metainfo.piece_length);
   KR_CO_CHECK(metainfo.check());
 
@@ -288,8 +288,8 @@ net::Task<std::vector<metadata::Holder>> Uploads::place_quorum(std::shared_ptr<S
   }
 }
 
-std::shared_ptr<const Midstates> Uploads::midstates_to_send(const blob::Upload& upload) const {
-  if (!metadata_.knows(2) || !upload.midstates()->of(0)) return nullptr;
+std::shared_ptr<const Midstates> Uploads::midstates_to_send(const blob::Upload& upload) {
+  if (!upload.midstates()->of(0)) return nullptr;
   return upload.midstates();
 }
 

@@ -140,7 +140,7 @@ void Uploads::end(const std::shared_ptr<Session>& session, const std::shared_ptr
 
 net::Task<UploadId> Uploads::start_upload(UploadHints hints) {
   if (hints.bytes && *hints.bytes > 0) {
-    const std::uint64_t piece_length = piece_lengths().of(*hints.bytes);
+    const std::uint64_t piece_length = options_.piece_lengths.of(*hints.bytes);
     if ((*hints.bytes - 1) / piece_length >= kPiecesMax) {
       co_return fail(
           Code::kTooLarge,

@@ -129,8 +129,7 @@ class Uploads : public Component {
 
   net::Task<void> push_again(Digest digest);
   net::Task<StoreId> place_on(std::string label, std::shared_ptr<Session> session, Digest digest);
-  /// What a client is pushing to that repository on this node, as it arrives. Errors as `find_push`.
-  Result<content::SourcePtr> open_arriving(const Repository& repository, const Digest& digest) const;
+  /// What a client is pushing to that repository on this node.
   /// kNotFound: nobody pushes it here. kPending: its size is unknown.
   Result<std::shared_ptr<Session>> find_push(const Repository& repository, const Digest& digest) const;
   /// An upload that this node fills itself, with its file open.
@@ -189,8 +188,8 @@ class Uploads : public Component {
   /// Its commit has this outcome: who waits for it is told, and after success also who asks later. After an error that
   /// may pass the session stays.
   void end(const std::shared_ptr<Session>& session, const std::shared_ptr<Commit>& ending, Result<bool> outcome);
-  /// Null while a node of the first release may be among those who get the copies, and where there are none.
-  std::shared_ptr<const Midstates> midstates_to_send(const blob::Upload& upload) const;
+  /// Null where there are none.
+  static std::shared_ptr<const Midstates> midstates_to_send(const blob::Upload& upload);
 
   Disk& disk_;
   Replicas& replicas_;

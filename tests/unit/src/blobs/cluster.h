@@ -110,7 +110,7 @@ class Cluster {
   /// `labels`: of the nodes, where the ring's order matters.
   explicit Cluster(std::size_t count, std::size_t max_replica = 3, AddRoutes more = {}, std::uint64_t piece_length = 256 * 1024,
                    std::vector<std::string> labels = {}, Options options = {}, bool members_only = false)
-      : client_(port_, port_.shards(), port_.blocks, {.random = {}, .version = {}, .members_only = members_only}) {
+      : client_(port_, port_.shards(), port_.blocks, {.random = {}, .members_only = members_only}) {
     std::vector<ring::Member> members;
     for (std::size_t i = 0; i < count; ++i) {
       const std::string label = labels.empty() ? "node" + std::to_string(i) : labels[i];
@@ -252,6 +252,15 @@ class Cluster {
   Service& service(std::size_t index) { return *nodes_[index]->service; }
   metadata::test::FakePort& port() { return port_; }
   ring::CurrentRing& ring() { return ring_; }
+  /// Lets a day pass and runs the blob's collection task once, which removes the marks of its pushes.
+  bool outlast_hold(const Digest& digest) {
+    port_.advance(std::chrono::hours(25));
+    const metadata::state::ListTasks query{.runnable = false, .kind = metadata::state::TaskKind::kCollect, .after = {}};
+    const auto page = run(client_.list_tasks(port_.shards().of(digest), query, metadata::Read::kLinearizable)).value();
+    for (const metadata::state::Task& task : page.tasks)
+      if (task.row.digest == digest) return run(client_.collect(task)).has_value();
+    return false;
+  }
   metadata::Client& metadata() { return client_; }
   net::Loops& loops() { return loops_; }
   http::Client& http() { return *http_; }

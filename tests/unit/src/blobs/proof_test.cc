@@ -55,7 +55,7 @@ class ProofTest : public ::testing::Test {
   }
 
   metadata::test::FakePort port_{metadata::Shards::make(1).value()};
-  metadata::Client client_{port_, port_.shards(), port_.blocks, {.random = {}, .version = {}, .members_only = true}};
+  metadata::Client client_{port_, port_.shards(), port_.blocks, {.random = {}, .members_only = true}};
   net::Loops loops_{1};
   const Repository ours_ = Repository::parse("team-b/app").value();
   const Repository theirs_ = Repository::parse("team-a/app").value();

@@ -393,12 +393,6 @@ TEST(Upload, ACommitIsAnsweredAgainWithAndWithoutItsBody) {
   Service& service = cluster.service(0);
   const std::string content = pattern(100'000);
   const Digest digest = Digest::of(content);
-  metadata::PushId mark;
-  cluster.port().before([&](kv::ShardId, const std::string& bytes) -> Result<> {
-    const auto command = metadata::state::decode_command(bytes);
-    if (const auto* arrive = std::get_if<metadata::state::ArriveIn>(&*command)) mark = arrive->push;
-    return {};
-  });
   const UploadId id = cluster.run(service.uploads.start_upload({})).value();
   for (int i = 0; i < 3; ++i) {
     const auto appended = cluster.run(service.uploads.append_last(id, digest, i == 1 ? std::optional<std::uint64_t>(0) : std::nullopt, content.size(), Cluster::body(content)));
@@ -412,8 +406,7 @@ TEST(Upload, ACommitIsAnsweredAgainWithAndWithoutItsBody) {
   EXPECT_EQ(cluster.run(service.uploads.cancel_upload(id)).error().code, Code::kNotFound);
   EXPECT_EQ(cluster.run(service.uploads.commit(id, Digest::of("other"))).error().code, Code::kNotFound);
   EXPECT_EQ(service.uploads.active(), 0U);
-  cluster.port().advance(std::chrono::hours(25));
-  ASSERT_TRUE(cluster.run(cluster.metadata().propose(metadata::state::Expire{.digest = digest, .push = mark})));
+  ASSERT_TRUE(cluster.outlast_hold(digest));
   ASSERT_TRUE(cluster.run(service.collector.remove(digest)));
   EXPECT_EQ(cluster.run(service.uploads.commit(id, digest)).error().code, Code::kNotFound);
 }
@@ -713,18 +706,10 @@ TEST(Remove, TakesTheRecordAndThenTheFiles) {
   Cluster cluster(3);
   const std::string content = pattern(1000);
   const Digest digest = Digest::of(content);
-  metadata::PushId mark;
-  cluster.port().before([&](kv::ShardId, const std::string& bytes) -> Result<> {
-    const auto command = metadata::state::decode_command(bytes);
-    if (const auto* arrive = std::get_if<metadata::state::ArriveIn>(&*command)) mark = arrive->push;
-    return {};
-  });
   ASSERT_TRUE(cluster.push(0, content));
   // The push's own mark holds it for a day.
   EXPECT_EQ(cluster.run(cluster.service(0).collector.remove(digest)).error().code, Code::kConflict);
-  cluster.port().advance(std::chrono::hours(25));
-  const auto expired = cluster.run(cluster.metadata().propose(metadata::state::Expire{.digest = digest, .push = mark}));
-  ASSERT_TRUE(expired && expired->done());
+  ASSERT_TRUE(cluster.outlast_hold(digest));
   const auto removed = cluster.run(cluster.service(0).collector.remove(digest));
   ASSERT_TRUE(removed) << removed.error().to_string();
   EXPECT_EQ(cluster.read(1, digest).error().code, Code::kNotFound);

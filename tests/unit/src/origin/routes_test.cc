@@ -243,19 +243,11 @@ TEST_F(OriginTest, AStaleReadBelievesAReplicaThatHasTheBlobAndNoneThatLacksIt) {
   const auto get = [&](std::size_t node, const std::string& content, const std::string& query, http::Headers headers = {}) {
     return origins_.ask(node, http::Method::kGet, blob_path(Digest::of(content)) + query, std::move(headers)).value();
   };
-  metadata::PushId mark;
-  cluster.port().before([&](kv::ShardId, const std::string& bytes) -> Result<> {
-    const auto command = metadata::state::decode_command(bytes);
-    if (const auto* arrive = std::get_if<metadata::state::ArriveIn>(&*command)) mark = arrive->push;
-    return {};
-  });
   ASSERT_TRUE(cluster.push(0, "deleted since"));
-  cluster.port().before({});
   cluster.port().lag();
   ASSERT_TRUE(cluster.push(0, "pushed since"));
   const Digest deleted = Digest::of("deleted since");
-  cluster.port().advance(std::chrono::hours(25));
-  ASSERT_TRUE(cluster.run(cluster.metadata().propose(metadata::state::Expire{.digest = deleted, .push = mark})));
+  ASSERT_TRUE(cluster.outlast_hold(deleted));
   ASSERT_TRUE(cluster.run(cluster.metadata().delete_blob(deleted)));  // its holders have not heard of it yet
   for (std::size_t node = 0; node < 3; ++node) {
     EXPECT_EQ(get(node, "pushed since", "?stale=true").body, "pushed since");

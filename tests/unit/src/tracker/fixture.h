@@ -42,6 +42,10 @@ class FakeMetaInfo final : public MetaInfoSource {
     if (found == known.end()) co_return fail(Code::kNotFound, "no blob {}", digest.str());
     co_return found->second;
   }
+  net::Task<Described> describe(content::Permit permit, Digest digest, HashQuery) override {
+    KR_CO_TRY(const auto found, co_await metainfo(std::move(permit), digest));
+    co_return Described{{found->metainfo}};
+  }
   net::Task<Blob> at_hand(content::Permit permit, Digest digest, std::uint64_t, bool) override {
     KR_CO_TRY(auto found, co_await metainfo(std::move(permit), digest));
     co_return Blob{std::move(found), std::nullopt};
