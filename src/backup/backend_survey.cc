@@ -27,7 +27,6 @@ class Surveyor {
   /// Fails if the backend cannot be listed.
   net::Task<> run() {
     job_.progress = {.phase = "listing " + place_.title()};
-    KR_CO_CHECK(client_.require_version(3, "saving a backend's images"));
     for (std::string after;;) {
       KR_CO_TRY(auto names, co_await blobs::repositories_in(place_, after, kRepositoriesPerPage));
       KR_CO_CHECK(co_await for_each_item(names, kRepositoriesAtOnce,

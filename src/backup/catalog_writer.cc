@@ -94,10 +94,8 @@ net::Task<> CatalogWriter::put_manifest(const ManifestRecord& record) {
       .expect = {},
       .tasks = tasks_for({record.repository, record.digest.str(), record.subject.has_value()}, {}, record.cached),
       .provenance = provenance_of(record)};
-  if (client.has_upkeep()) {
-    for (const Digest& digest : record.references) put.sizes.push_back(sizes[digest]);
-    put.sizes.push_back(sizes[record.digest]);
-  }
+  for (const Digest& digest : record.references) put.sizes.push_back(sizes[digest]);
+  put.sizes.push_back(sizes[record.digest]);
   auto proposing =
       record.subject || Manifest::is_index_type(record.media_type)
           ? client.propose(state::PutReferrer{put, record.described, record.artifact_type, record.annotations})
@@ -170,7 +168,7 @@ net::Task<> CatalogWriter::recover_tag(const TagRecord& record) {
 }
 
 net::Task<> CatalogWriter::put_history(const TagRecord& record) {
-  if (job_.request.dry_run || !job_.metadata.supports(state::PrependHistory::kWire)) co_return Result<>();
+  if (job_.request.dry_run) co_return Result<>();
   state::PrependHistory command{record.repository, record.tag, {}};
   auto& values = command.values;
   for (const EventRecord& event : record.history) {

@@ -65,7 +65,7 @@ class Creation {
     return {};
   }
 
-  /// Dates the rows of a quiet shard from before cluster version 3. Failure only makes them seem younger.
+  /// Dates a quiet shard's rows that have no push time. Failure only makes them seem younger.
   net::Task<> advance_time(std::size_t index) {
     std::ignore = co_await job_.metadata.tick(job_.metadata.shards().at(static_cast<std::uint32_t>(index)));
     co_return Result<>();

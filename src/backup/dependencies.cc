@@ -4,7 +4,7 @@
 namespace kraken::backup {
 namespace {
 
-/// Sets of 0.3.0 name no backends, but list adopted manifests without their layers.
+/// A set without a list of backends shows that it needs one by adopted manifests without their layers.
 net::Task<bool> lacks_adopted_layers(Job& job, const Contents& contents) {
   DigestSet saved;
   KR_CO_CHECK(co_await job.visit(contents.blobs, [&](const Records& records) {
@@ -26,8 +26,9 @@ net::Task<bool> lacks_adopted_layers(Job& job, const Contents& contents) {
 net::Task<std::vector<std::string>> report_dependencies(Job& job, const Summary& summary, const Contents& contents) {
   std::vector<std::string> backends = summary.depends_on;
   if (!summary.knows_backends) {
-    KR_CO_CHECK(co_await job.note(fmt::format(
-        "backup {} is from before 0.4.0: it lacks tag history, and any images that only a backend had", summary.id)));
+    KR_CO_CHECK(co_await job.note(
+        fmt::format("backup {} has no list of backends: it lacks tag history, and any images that only a backend had",
+                    summary.id)));
     KR_CO_TRY(const bool lacks_layers, co_await lacks_adopted_layers(job, contents));
     if (lacks_layers) backends.emplace_back("an unnamed backend");
   }

@@ -82,7 +82,7 @@ class Exporter : ShardSnapshot, state::ShardRows {
   }
 
  private:
-  /// Rows from before cluster version 3 have only their shard's time.
+  /// A row without a push time has only its shard's time.
   std::uint64_t push_time(const auto& row) const {
     if (row.provenance.is_recorded()) return row.provenance.time_ms;
     return now.time_ms -

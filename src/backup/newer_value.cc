@@ -6,7 +6,7 @@
 namespace kraken::backup {
 namespace {
 
-/// For a value without a version: one from an earlier release or another program, or an interrupted write-back.
+/// For a value that was stored without a version, such as another program's or that of an interrupted write-back.
 net::Task<bool> is_older(Job& job, const backend::Place& place, const TagValues& tag,
                          const metadata::TagHistory& history, bool was_pending) {
   const auto& [name, row, there] = tag;

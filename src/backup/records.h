@@ -198,7 +198,7 @@ struct Summary {
   std::uint64_t total_bytes = 0;
   std::uint64_t new_bytes = 0;
   std::uint64_t missing_blobs = 0;           // listed, but the cluster could not supply them
-  bool knows_backends = false;               // since 0.4.0: `depends_on` is recorded, and write-back dates its changes
+  bool knows_backends = false;               // `depends_on` is recorded, and write-back dates its changes
   std::vector<std::string> depends_on = {};  // backends that may have images which the set lacks
   bool misses_backend = false;  // one of them was unreachable, and may have had images that the cluster never saw
 

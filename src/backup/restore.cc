@@ -45,7 +45,6 @@ class Restore {
       : job_(job), location_(location), set_(set), contents_(std::move(contents)) {}
 
   net::Task<RestoreResult> run(bool must_be_full) {
-    KR_CO_CHECK(client_.require_version(3, "restoring a backup"));
     KR_CO_CHECK(co_await choose_mode(must_be_full));
     KR_CO_TRY(const auto backends, co_await report_dependencies(job_, set_.summary, contents_));
     KR_CO_CHECK(co_await select());
@@ -128,8 +127,7 @@ class Restore {
     recovery_->knows_backends = set_.summary.knows_backends;
     recovery_->complete = false;
     is_rehearsal_ = recovery_->is_rehearsal;
-    if (client_.supports(state::PrependHistory::kWire)) co_return Result<>();
-    co_return co_await job_.note("tag history is not restored before cluster version 4; run `kraken rollout finish`");
+    co_return Result<>();
   }
 
   const std::string& predecessor() const {

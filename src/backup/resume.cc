@@ -246,7 +246,7 @@ net::Task<ResumeResult> resume(Job& job) {
   if (known.restoring && !takes_over && !job.request.dry_run)
     co_return fail(Code::kConflict,
                    "nothing has resumed: this is a rehearsal, because the cluster that was backed up may still run. If "
-                   "that cluster is gone, run `kraken backup resume --take-over` (kraken 0.4.0 or later)");
+                   "that cluster is gone, run `kraken backup resume --take-over`");
   if (writes)
     KR_CO_CHECK(co_await update_state(
         job.metadata, [](State& changed) { return std::exchange(changed.restoring, std::nullopt).has_value(); }));

@@ -151,7 +151,6 @@ void Service::stop() {
 net::Task<Json> Service::run(std::string operation, Job& job) {
   const auto* const found = std::ranges::find(kOperations, operation, &Operation::name);
   if (found == std::end(kOperations)) co_return fail(Code::kInvalidArgument, "unknown backup operation {}", operation);
-  KR_CO_CHECK(cluster_.metadata.require_version(2, "backup"));
   Supervisor supervisor{
       .service = *this, .operation = *found, .job = job, .needs_lease = found->needs_lease && !job.request.dry_run};
   if (!supervisor.needs_lease) co_return co_await supervisor.run();
@@ -241,7 +240,7 @@ jobs::ClusterSchedule Service::schedule() {
 }
 
 net::Task<bool> Service::is_due() {
-  if (!cluster_.metadata.keeps_settings() || !cluster_.groups.status(group::kSystemShard).serving) co_return false;
+  if (!cluster_.groups.status(group::kSystemShard).serving) co_return false;
   const State state = state_.get();
   if (state.lease) KR_CO_CHECK(co_await drop_expired_lease(cluster_.metadata));
   if (state.lease || cluster_.config.backup.schedule.empty() || state.restoring) co_return false;

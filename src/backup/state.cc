@@ -47,7 +47,8 @@ State LocalState::get() const {
 
 metadata::ClientOptions::Pauses LocalState::pauses() const {
   const std::scoped_lock lock(mutex_);
-  return {.deletion = state_.restoring || (state_.lease && state_.lease->pauses_deletion),
+  const bool pauses_deletion = state_.restoring || (state_.lease && state_.lease->pauses_deletion);
+  return {.deletion = pauses_deletion ? "a backup or restore is in progress" : "",
           .outbound = state_.restoring.has_value()};
 }
 

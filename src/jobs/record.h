@@ -12,9 +12,6 @@
 
 namespace kraken::jobs {
 
-/// From this cluster version, records and schedules are replicated (docs/formats/metadata.md).
-inline constexpr std::uint32_t kClusterVersion = 4;
-
 enum class State : std::uint8_t { kPending, kRunning, kSuccess, kFail, kCancelled };
 std::string name(State state);
 void to_json(nlohmann::json& json, State state);

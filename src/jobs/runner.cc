@@ -101,7 +101,6 @@ net::Task<> Runner::supervise(std::shared_ptr<Run> run, Job job) {
 
 net::Task<> Runner::store(Record record) {
   if (!record.is_listed) co_return Result<>();
-  KR_CO_CHECK(metadata_.require_version(kClusterVersion, "storing a job"));
   auto storing = metadata_.settings().put(kJobRuns.of(record.id), record);
   KR_CO_CHECK(co_await net::with_deadline(kQuorumTimeout, std::move(storing)));
   co_return Result<>();
@@ -114,17 +113,15 @@ net::Task<std::shared_ptr<Run>> Runner::find(std::string id) {
 
 net::Task<std::vector<Record>> Runner::load(Read read) {
   std::vector<Record> records;
-  if (is_replicated()) {
-    KR_CO_TRY(const auto rows, co_await metadata_.settings().list(kJobRuns.prefix, read));
-    for (const auto& setting : rows) {
-      KR_CO_TRY(Record record, kJobRuns.value_of(setting));
-      if (runs_.contains(record.id)) continue;
-      if (record.is_active() && (record.node == node_ || unix_ms(clock_) - record.updated_ms > kSilentMsMax)) {
-        record.state = State::kFail;
-        record.error = fmt::format("node {} restarted or became unreachable during the job", record.node);
-      }
-      records.push_back(std::move(record));
+  KR_CO_TRY(const auto rows, co_await metadata_.settings().list(kJobRuns.prefix, read));
+  for (const auto& setting : rows) {
+    KR_CO_TRY(Record record, kJobRuns.value_of(setting));
+    if (runs_.contains(record.id)) continue;
+    if (record.is_active() && (record.node == node_ || unix_ms(clock_) - record.updated_ms > kSilentMsMax)) {
+      record.state = State::kFail;
+      record.error = fmt::format("node {} restarted or became unreachable during the job", record.node);
     }
+    records.push_back(std::move(record));
   }
   for (const auto& [id, run] : runs_)
     if (run->record.is_listed) records.push_back(run->record);
@@ -142,7 +139,6 @@ net::Task<> Runner::cancel(std::string id) {
   if (const auto own = runs_.find(id); own != runs_.end()) {
     own->second->stop({Code::kCancelled, "the job was cancelled"});
   } else {
-    KR_CO_CHECK(metadata_.require_version(kClusterVersion, "cancelling another node's job"));
     KR_CO_CHECK(co_await metadata_.settings().put(kJobCancels.of(id), ""));
   }
   co_return Result<>();
@@ -151,13 +147,12 @@ net::Task<> Runner::cancel(std::string id) {
 net::Task<> Runner::tidy() {
   for (const auto runs = runs_; const auto& [id, run] : runs) {
     if (!run->is_closed_) continue;
-    if (!run->is_stored_ && is_replicated()) {
+    if (!run->is_stored_) {
       KR_CO_CHECK(co_await store(run->record));
       run->is_stored_ = true;
     }
     if (unix_ms(clock_) - run->record.updated_ms > kOutputKeptMs) runs_.erase(id);
   }
-  if (!is_replicated()) co_return Result<>();
   KR_CO_TRY(const auto rows, co_await metadata_.settings().list(kJobRuns.prefix, Read::kLocal));
   KR_CO_TRY(auto records, co_await load(Read::kLocal));
   for (const Record& record : take_old(records)) {

@@ -47,7 +47,6 @@ class Runner {
   net::Task<std::vector<Record>> load(metadata::Read read);
   net::Task<> keep_up();
   net::Task<> interrupt_all();
-  bool is_replicated() const { return metadata_.knows(kClusterVersion); }
 
   const std::string node_;
   metadata::Client& metadata_;

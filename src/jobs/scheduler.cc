@@ -89,7 +89,6 @@ net::Task<> Scheduler::forget_unused() {
 }
 
 net::Task<> Scheduler::sync(Entry& entry) {
-  if (!metadata_.knows(kClusterVersion)) co_return Result<>();
   KR_CO_TRY(const auto found, co_await metadata_.settings().list(entry.row("")));
   std::map<std::string, metadata::Setting> rows;
   for (const metadata::Setting& row : found) rows.emplace(row.name, row);
@@ -160,8 +159,7 @@ net::Task<> Scheduler::run_due(Entry& entry, Run& run) {
 
 net::Task<> Scheduler::mark_done(Entry& entry, ShardId shard) {
   const std::int64_t now = entry.last_ms[shard] = unix_ms(clock_);
-  if (metadata_.knows(kClusterVersion))
-    KR_CO_CHECK(co_await metadata_.settings().put(entry.row(std::to_string(shard.value())), std::to_string(now)));
+  KR_CO_CHECK(co_await metadata_.settings().put(entry.row(std::to_string(shard.value())), std::to_string(now)));
   co_return Result<>();
 }
 

@@ -37,7 +37,7 @@ net::Task<void> BackendRepair::run(jobs::Run& run) {
   // What blobs were lost first: a tag's task then writes them again.
   auto done = co_await compare_blobs(dry_run);
   if (done) done = co_await compare_tags(dry_run);
-  if (done && metadata_.notes_backends()) done = co_await compare_untagged(dry_run);
+  if (done) done = co_await compare_untagged(dry_run);
   log::info("tasks.backends_compared", "blobs={} lost={} tags={} missing={} dry_run={} error=\"{}\"", count("blobs"),
             count("blobs_lost"), count("tags"), count("tags_missing"), dry_run, done ? "" : done.error().detail);
   co_return done;
@@ -111,8 +111,8 @@ net::Task<bool> BackendRepair::is_unrecorded(Repository repository, Digest manif
   for (const auto& [digest, row] : parts.manifests) {
     if (row.provenance.is_cached()) co_return false;
     parts.blobs.push_back(digest);
-    // Version 2 wrote no referrer entries or aliases, and no links for an image whose tag had moved.
-    if (!row.provenance.is_recorded() && metadata_.local_change().is_recorded()) {
+    // A manifest without a recorded origin may have been written back without its links, referrer entry or alias.
+    if (!row.provenance.is_recorded()) {
       KR_CO_TRY(const bool is_linked, co_await has_links(*blobs, repository, {digest, row}));
       if (!is_linked) co_return true;
     }

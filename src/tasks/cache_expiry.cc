@@ -104,13 +104,14 @@ net::Task<bool> CacheExpiry::forget(Use use, Due due) const {
       co_return false;
     }
   }
-  if (metadata_.pauses().deletion) co_return fail(Code::kConflict, "cache expiry is paused by a backup or restore");
+  if (const std::string_view why = metadata_.pauses().deletion; !why.empty())
+    co_return fail(Code::kConflict, "cache expiry is paused: {}", why);
   KR_CO_TRY(const auto outcome, co_await metadata_.propose(state::ForgetCached{repository, manifest, due.idle}));
   co_return outcome.done();
 }
 
 net::Task<> CacheExpiry::expire(jobs::Run& run, metadata::ShardId shard) const {
-  if (options_.is_disabled || !metadata_.has_upkeep()) co_return Result<>();
+  if (options_.is_disabled) co_return Result<>();
   KR_CO_TRY(const auto limit, co_await period());
   KR_CO_CHECK(co_await metadata_.tick(shard));  // a quiet shard's time stands still
   ScanPace pace;

@@ -56,7 +56,6 @@ net::Task<bool> unpin_image(metadata::Client& metadata, ImageName name) {
 
 net::Task<std::set<std::string>> list_pins(metadata::Client& metadata, std::string prefix) {
   std::set<std::string> names;
-  if (!metadata.has_upkeep()) co_return names;
   KR_CO_TRY(const auto rows, co_await metadata.settings().list(kPins.of(prefix)));
   for (const auto& row : rows) names.insert(kPins.rest_of(row.name));
   co_return names;

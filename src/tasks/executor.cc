@@ -385,7 +385,7 @@ net::Task<void> Executor::Impl::run_page(RunPage run, ShardId shard, Backlog::Pa
 }
 
 net::Task<void> Executor::Impl::collect(ShardId shard, Backlog::Page page) {
-  if (options.collects && !metadata.references_lost() && !metadata.pauses().deletion) co_return co_await blobs.collector.collect(std::move(page));
+  if (options.collects && !metadata.references_lost() && metadata.pauses().deletion.empty()) co_return co_await blobs.collector.collect(std::move(page));
   const Duration delay = options.collects ? std::clamp<Duration>(metadata.options().hold, options.look_interval, kCollectLater) : kCollectLater;
   std::vector<net::Task<void>> moves;
   for (const Task& task : page) moves.push_back(metadata.postpone_task(shard, task.key, task.row.revision, delay, ""));

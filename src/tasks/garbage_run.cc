@@ -45,8 +45,7 @@ net::Task<void> end_hold_if_only_in(metadata::Client& metadata, Digest digest, c
   const auto matches = [&](const auto& user) { return pattern.matches(user.repository); };
   if (users.empty() || users.size() == metadata::state::kBlobUsersMax || !std::ranges::all_of(users, matches)) {
     for (const auto& user : users)
-      if (matches(user) && metadata.supports(metadata::state::Disown::kWire))
-        KR_CO_CHECK(co_await metadata.propose(metadata::state::Disown{digest, user.repository}));
+      if (matches(user)) KR_CO_CHECK(co_await metadata.propose(metadata::state::Disown{digest, user.repository}));
     co_return Result<>();
   }
   ended.insert(digest);
@@ -56,7 +55,6 @@ net::Task<void> end_hold_if_only_in(metadata::Client& metadata, Digest digest, c
 }  // namespace
 
 net::Task<void> apply_hold(metadata::Client& metadata, metadata::ShardId shard) {
-  if (!metadata.supports(metadata::state::ShortenHold::kWire)) co_return Result<>();
   const Duration hold = metadata.options().hold;
   for (metadata::state::ListUnneeded query;;) {
     KR_CO_TRY(const auto page, co_await metadata.list_unneeded(shard, query, Read::kLinearizable));

@@ -111,8 +111,7 @@ net::Task<> PinKeeper::import_all(Repository repository, Digest root) {
     KR_CO_TRY(const auto found, co_await metadata::find_tag(metadata_, repository, tag, metadata::Intent::kChange));
     if (found.row) KR_CO_CHECK(co_await metadata::parts_of(metadata_, repository, found.row->digest));
   }
-  if (metadata_.supports(metadata::state::NoteReferrersCached::kWire))
-    KR_CO_CHECK(co_await metadata_.propose(metadata::state::NoteReferrersCached{repository, root}));
+  KR_CO_CHECK(co_await metadata_.propose(metadata::state::NoteReferrersCached{repository, root}));
   co_return Result<>();
 }
 

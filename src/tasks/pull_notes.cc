@@ -45,7 +45,7 @@ PullNotes::PullNotes(Options options, metadata::Client& metadata, net::Loop& loo
 void PullNotes::add(const Repository& repository, const TagName& tag) {
   const std::uint64_t name = name_of(repository, tag.str());
   const std::scoped_lock lock(mutex_);
-  if (known_.contains(name) || !metadata_.notes_pulls()) return;
+  if (known_.contains(name)) return;
   if (unwritten_ >= options_.waiting_max) return dropped_.add();
   known_.insert(name);
   waiting_[metadata_.shards().of(repository)].push_back({repository, tag});
@@ -55,7 +55,7 @@ void PullNotes::add(const Repository& repository, const TagName& tag) {
 void PullNotes::add(const Repository& repository, const Digest& manifest) {
   const std::uint64_t name = name_of(repository, manifest.str());
   const std::scoped_lock lock(mutex_);
-  if (known_.contains(name) || !metadata_.notes_pulls()) return;
+  if (known_.contains(name)) return;
   if (manifests_.size() >= options_.waiting_max) return dropped_.add();
   known_.insert(name);
   manifests_.push_back({repository, manifest});
@@ -81,7 +81,7 @@ net::Task<void> PullNotes::resolve_manifests() {
       manifests_.push_back(std::move(next));
       co_return std::unexpected(names.error());
     }
-    if (names->tags.empty() && metadata_.has_upkeep() && metadata_.options().importer != nullptr) {
+    if (names->tags.empty() && metadata_.options().importer != nullptr) {
       auto& batch = untagged_[metadata_.shards().of(next.repository)];
       batch.push_back(next);
       if (batch.size() == kPulledMax) KR_CO_CHECK(co_await write_untagged());
@@ -110,7 +110,6 @@ net::Task<void> PullNotes::run() {
   for (Duration wait = options_.look_interval;;) {
     KR_CO_CHECK(co_await net::sleep_for(wait));
     wait = options_.look_interval;
-    if (!metadata_.notes_pulls()) continue;
     if (!has_begun) {
       const auto begun = co_await begin_pull_notes(metadata_);
       if (!begun && begun.error().code == Code::kCancelled) co_return begun;

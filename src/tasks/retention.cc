@@ -29,7 +29,7 @@ metrics::Counter& removed(const std::string& what) {
                           {{"what", what}});
 }
 
-/// Gives tags from before version 3 a push time to be ordered by: that of their version, or else of their arrival.
+/// Gives tags without a push time one to be ordered by: that of their version, or else of their arrival.
 /// Local pushes keep the order of the log, whatever the nodes' clocks said.
 net::Task<void> date_tags(metadata::Client& metadata, Repository repository, Now now, std::vector<NamedTag>& tags) {
   const std::string cluster = metadata.here().cluster;
@@ -83,8 +83,6 @@ std::string Retention::why_off() const { return has_rules() ? why_no_run() : kNo
 
 std::string Retention::why_no_run() const {
   if (!has_rules() && (cache_ == nullptr || !cache_->is_on())) return kNoRules;
-  if (!metadata_.collects())
-    return "retention requires cluster version 2; upgrade all nodes and run `kraken rollout finish`";
   if (metadata_.references_lost())
     return "retention is disabled: this cluster was recovered from a permanent quorum loss and may have lost tags; run "
            "`kraken repair images`";
@@ -260,8 +258,8 @@ net::Task<void> Retention::plan_orphans(Repository repository, Now now, Retentio
 }
 
 net::Task<bool> Retention::remove(const Going& going) const {
-  if (metadata_.pauses().deletion)
-    co_return fail(Code::kConflict, "retention is paused by a backup or restore; see `kraken status`");
+  if (const std::string_view why = metadata_.pauses().deletion; !why.empty())
+    co_return fail(Code::kConflict, "retention is paused: {}", why);
   std::vector<NamedTag> tags = going.signatures;
   if (going.tag) {
     if (const auto subject = metadata::subject_of(going.tag->tag.str())) {

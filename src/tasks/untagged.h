@@ -7,8 +7,8 @@
 
 namespace kraken::tasks {
 
-/// A page of a shard's, with those that were tags to any blob; the first after `after`. An index that was pushed before
-/// version 2 does not say yet what it lists, so each repository on the page is made to first (Client::index_referrers).
+/// A page of a shard's, with those that were tags to any blob; the first after `after`. An index without rows for what
+/// it lists would not keep those, so each repository on the page is indexed first (Client::index_referrers).
 net::Task<metadata::state::UntaggedAnswer> list_untagged(metadata::Client& metadata, metadata::ShardId shard,
                                                          std::optional<metadata::state::NamedManifest> after);
 

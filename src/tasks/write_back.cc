@@ -20,7 +20,6 @@ namespace state = metadata::state;
 namespace {
 
 constexpr std::size_t kDoneMax = 10'000;
-constexpr Duration kUntilFinished = std::chrono::seconds(10);  // until the rollout is looked at again
 constexpr std::size_t kLinksAtOnce = 8;
 constexpr Duration kFailureLasts = std::chrono::minutes(3);  // a task that failed is tried again sooner
 
@@ -36,8 +35,6 @@ Result<> all_of(std::vector<Result<>> results) {
 }  // namespace
 
 net::Task<WriteBack::Again> WriteBack::alone(Run run, Due due) {
-  if (!metadata_.notes_backends())
-    co_return kUntilFinished;    // nodes of the first release take any backend for a durable one
   if (due.task.row.is_open()) {  // before the tag is read: what is put after that needs another task
     KR_CO_TRY(due.task, co_await metadata_.claim_task(due.shard, due.task.key, due.task.row.revision, "leader",
                                                       Duration::zero()));

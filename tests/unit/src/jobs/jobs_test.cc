@@ -75,9 +75,8 @@ class JobsTest : public ::testing::Test {
   }
 
   kraken::test::SteppedClock clock_{WallTime(100'000h)};
-  std::uint32_t version_ = 4;
   metadata::test::FakePort port_{metadata::Shards::make(2).value()};
-  metadata::Client client_{port_, port_.shards(), port_.blocks, {.random = {}, .version = [this] { return version_; }}};
+  metadata::Client client_{port_, port_.shards(), port_.blocks};
   net::Loop loop_;
   int sweeps_ = 0;
   bool cancels_ = false;
@@ -137,15 +136,6 @@ TEST_F(JobsTest, AClockThatWasAheadDoesNotStopTheSchedule) {
   const auto node = boot();
   EXPECT_EQ(sweeps_after(9000h, *node), 2);
   EXPECT_EQ(sweeps_after(-8000h, *node), 2);
-}
-
-TEST_F(JobsTest, NothingIsStoredBeforeVersion4) {
-  version_ = 3;
-  const auto node = boot();
-  EXPECT_EQ(sweeps_after(24h, *node), 2);
-  EXPECT_EQ(sweeps_after(1h, *node), 0);
-  EXPECT_EQ(must(node->runner.list()).size(), 1U);
-  EXPECT_EQ(port_.proposals(), 0U);
 }
 
 TEST_F(JobsTest, ResultsAreStoredAfterAnOutageAndOldOnesErased) {

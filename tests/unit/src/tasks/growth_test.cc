@@ -8,6 +8,7 @@
 #include "src/metadata/ref_sweeper.h"
 #include "src/metadata/settings.h"
 #include "src/metadata/tag_history.h"
+#include "src/migrations/count_usage.h"
 #include "src/tasks/cache_expiry.h"
 #include "src/tasks/leftovers.h"
 #include "src/tasks/usage.h"
@@ -44,14 +45,20 @@ class Growth : public ::testing::Test {
     return commit.digest;
   }
 
-  /// Of 4 shared and 2 * 10 own bytes. Repositories under hub/ are cached.
-  Image add(const std::string& name, const std::string& tag) {
+  /// Of 4 shared and 2 * 10 own bytes.
+  metadata::ManifestPush upload_image(const std::string& name, const std::string& tag) {
     metadata::ManifestPush push;
     push.repository = Repository::parse(name).value();
     push.references = {upload(push.repository, "base"), upload(push.repository, fmt::format("{:10}", ++serial_))};
     push.manifest = upload(push.repository, fmt::format("{:10}", ++serial_));
     push.media_type = media_type::kOciManifest;
     push.tags = {TagName::parse(tag).value()};
+    return push;
+  }
+
+  /// Repositories under hub/ are cached.
+  Image add(const std::string& name, const std::string& tag) {
+    metadata::ManifestPush push = upload_image(name, tag);
     if (name.starts_with("hub/")) {
       push.provenance = metadata::Provenance{metadata::Origin::kCached};
       must(metadata::import_manifest(client_, push));
@@ -59,6 +66,25 @@ class Growth : public ::testing::Test {
       EXPECT_EQ(must(metadata::push_manifest(client_, push, {})).what, metadata::ManifestPushed::What::kStored);
     }
     return {push.repository, push.manifest};
+  }
+
+  /// The same, by an entry without the sizes that the repository's usage needs.
+  Image add_without_sizes(const std::string& name, const std::string& tag) {
+    const metadata::ManifestPush push = upload_image(name, tag);
+    const bool is_cached = name.starts_with("hub/");
+    state::PutManifest put;
+    put.repository = push.repository;
+    put.manifest = push.manifest;
+    put.push = is_cached ? metadata::PushId::for_import(port_.now()) : client_.new_push(port_.now());
+    put.media_type = push.media_type;
+    put.references = push.references;
+    put.tags = push.tags;
+    put.provenance = is_cached ? metadata::Provenance{metadata::Origin::kCached} : client_.local_change();
+    const state::RefName ref{put.repository, put.manifest, put.push};
+    for (const Digest& digest : put.references) EXPECT_TRUE(must(client_.propose(state::AddRef{digest, ref})).done());
+    EXPECT_TRUE(must(client_.propose(state::AddRef{put.manifest, ref})).done());
+    EXPECT_TRUE(must(client_.propose(put)).done());
+    return {put.repository, put.manifest};
   }
 
   bool exists(const Image& image) {
@@ -92,6 +118,7 @@ class Growth : public ::testing::Test {
       for (const metadata::ShardId shard : {port_.shards().at(0), port_.shards().at(1)}) {
         for (state::TasksAnswer due; due = must(client_.list_tasks(shard, {true, {}, {}, 1})), !due.tasks.empty();)
           run_task(shard, due.tasks[0]);
+        must(migrations::count_manifests(client_, shard));
         must(leftovers_.remove(run, shard));
         must(expiry_.expire(run, shard));
         must(metadata::expire_tag_history(client_, shard, days(90)));
@@ -110,14 +137,10 @@ class Growth : public ::testing::Test {
   }
 
   net::Loop loop_;
-  std::uint32_t version_ = 5;
   int serial_ = 0;
   metadata::test::FakePort port_{metadata::Shards::make(2).value()};
   metadata::Client client_{
-      port_,
-      port_.shards(),
-      port_.blocks,
-      {.random = {}, .version = [this] { return version_; }, .members_only = true, .clock = &system_clock()}};
+      port_, port_.shards(), port_.blocks, {.random = {}, .members_only = true, .clock = &system_clock()}};
   Leftovers leftovers_{client_, nullptr, days(90)};
   Result<bool> upstream_has_ = true;
   int upstream_requests_ = 0;
@@ -176,10 +199,9 @@ TEST_F(Growth, RowsLevelOffAndEndWithTheirContent) {
 }
 
 TEST_F(Growth, AnUpgradeCountsWhatIsThereAndExpiresNothing) {
-  version_ = 4;
-  const Image old = add("app", "v1"), deleted = add("app", "v2"), cached = add("hub/app", "v1");
+  const Image old = add_without_sizes("app", "v1"), deleted = add_without_sizes("app", "v2"),
+              cached = add_without_sizes("hub/app", "v1");
   port_.advance(days(400));
-  version_ = 5;
   const Image recent = add("app", "v3");
   remove(deleted);
   EXPECT_FALSE(must(usage_of(client_, old.repository)));
@@ -188,9 +210,7 @@ TEST_F(Growth, AnUpgradeCountsWhatIsThereAndExpiresNothing) {
   EXPECT_EQ(must(usage_of(client_, old.repository)), (state::UsageRow{2, 0, 44}));
   EXPECT_EQ(must(usage_of(client_, cached.repository)), (state::UsageRow{1, 1, 0}));
 
-  version_ = 4;  // a node that has not learnt of the new version yet
-  add("app", "v4");
-  version_ = 5;
+  add_without_sizes("app", "v4");  // after the shard was counted
   EXPECT_FALSE(must(usage_of(client_, old.repository)));
   pass(1);
   remove(old);

@@ -30,13 +30,8 @@ class PullNotesTest : public ::testing::Test {
   }
 
   net::Loop loop_;
-  std::uint32_t version_ = 2;
   metadata::test::FakePort port_;
-  metadata::Client client_{port_, port_.shards(), port_.blocks, [this] {
-                             metadata::ClientOptions options;
-                             options.version = [this] { return version_; };
-                             return options;
-                           }()};
+  metadata::Client client_{port_, port_.shards(), port_.blocks};
 };
 
 TEST_F(PullNotesTest, AHundredThousandTagsInUseAreAHundredOddEntries) {
@@ -105,20 +100,6 @@ TEST_F(PullNotesTest, AStopWritesWhatWaits) {
   notes.stop();
   EXPECT_EQ(port_.proposals(), 1U);
   notes.stop();
-  EXPECT_EQ(port_.proposals(), 1U);
-}
-
-TEST_F(PullNotesTest, NothingIsNotedBeforeVersion2) {
-  version_ = 1;
-  PullNotes notes({.look_interval = 1ms, .write_interval = 1ms}, client_, loop_);
-  notes.start();
-  pull(notes, "app", "v1");
-  std::this_thread::sleep_for(50ms);
-  notes.stop();
-  EXPECT_EQ(port_.proposals(), 0U);
-  version_ = 2;
-  pull(notes, "app", "v1");
-  ASSERT_TRUE(write(notes));
   EXPECT_EQ(port_.proposals(), 1U);
 }
 

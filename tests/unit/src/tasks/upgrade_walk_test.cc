@@ -1,6 +1,5 @@
-// What version 1 left behind: nothing that a tag reaches goes, and nothing that nobody names stays.
-
-#include "src/tasks/upgrade_walk.h"
+// Blobs without collection tasks, and indexes without rows for their images: nothing that a tag reaches goes, and
+// nothing that nobody names stays.
 
 #include <gtest/gtest.h>
 
@@ -9,6 +8,7 @@
 
 #include "src/core/manifest.h"
 #include "src/metadata/client_ask.h"
+#include "src/migrations/walk.h"
 #include "tests/unit/src/metadata/fake_port.h"
 
 namespace kraken::tasks {
@@ -31,7 +31,7 @@ class UpgradeWalkTest : public ::testing::Test {
     return out ? *std::move(out) : Result<T>(fail(Code::kInternal, "the task did not end"));
   }
 
-  /// By an entry of version 1.
+  /// By an entry that adds no collection task.
   Digest push_blob(const std::string& content) {
     const Digest digest = Digest::of(content);
     const metadata::PushId mark = client_.new_mark();
@@ -50,7 +50,7 @@ class UpgradeWalkTest : public ::testing::Test {
   static std::string descriptor(const Digest& digest, std::string_view type) {
     return fmt::format(R"({{"mediaType":"{}","size":1,"digest":"{}"}})", type, digest.str());
   }
-  /// The image's manifest and its configuration are blobs to version 1, the index alone is a manifest.
+  /// The image's manifest and its configuration are stored as blobs, the index alone as a manifest.
   void push_index(const std::string& name) {
     const Digest config = push_blob("config of " + name);
     const Digest image = push_blob(fmt::format(R"({{"schemaVersion":2,"config":{},"layers":[]}})",
@@ -67,12 +67,13 @@ class UpgradeWalkTest : public ::testing::Test {
       EXPECT_TRUE(run(client_.propose(metadata::state::AddRef{digest, {put.repository, put.manifest, put.push}})));
     EXPECT_TRUE(run(client_.propose(put)).value().done());
   }
-  /// Every shard once, by another node each time.
+  /// Every shard once.
   void walk_all() {
-    for (std::uint32_t i = 0; i < client_.shards().count(); ++i) {
-      UpgradeWalk walk({.rest = {}, .page = 2}, client_, reader_, loop_);
-      walk_errors_ += run(walk.walk(client_.shards().at(i))) ? 0 : 1;
-    }
+    migrations::WalkPace pace;
+    pace.page = 2;
+    pace.rest = {};
+    for (std::uint32_t i = 0; i < client_.shards().count(); ++i)
+      walk_errors_ += run(migrations::walk_shard(client_, reader_, client_.shards().at(i), pace)).has_value() ? 0 : 1;
   }
   /// A task will look at it.
   bool is_garbage(const std::string& content) {
@@ -87,7 +88,6 @@ class UpgradeWalkTest : public ::testing::Test {
 
   static constexpr Duration kHold = std::chrono::hours(24);
   boost::asio::io_context context_;
-  net::Loop loop_;
   metadata::test::FakePort port_{metadata::Shards::make(4).value()};
   metadata::Client client_{port_, port_.shards(), port_.blocks};
   std::map<Digest, std::string> contents_;
