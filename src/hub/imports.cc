@@ -57,7 +57,7 @@ std::string poll_target(const ImportRequest& request) {
 }
 
 Result<Import> parse_poll(int status, std::string_view body) {
-  if (status == 404) return fail(Code::kUnsupported, "the node runs a release that does not report imports");
+  if (status == 404) return fail(Code::kUnsupported, "the server does not report imports");
   const std::string_view state = body.substr(0, body.find(' '));
   const auto found = std::ranges::find(kStateNames, state);
   if (status != 200 || found == kStateNames.end()) return std::unexpected(http::error_from(status, body, "import"));

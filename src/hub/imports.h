@@ -25,7 +25,7 @@ struct ImportRequest {
 struct Import {
   ImportState state = ImportState::kReady;
   /// What to read: the tag, that of a listing, `latest` for `main`, or the digest that a commit abbreviates. Empty
-  /// below cluster version 5.
+  /// means the tag.
   std::string reference = {};
 };
 
@@ -49,7 +49,7 @@ class Imports {
 /// Serves them to agents and other nodes. `imports` outlives the server.
 void add_imports_routes(http::Router& router, Imports& imports);
 std::string poll_target(const ImportRequest& request);
-/// kUnsupported: the node runs an earlier release.
+/// kUnsupported: the server lacks the route, as Uber Kraken's build-index does.
 Result<Import> parse_poll(int status, std::string_view body);
 std::string description_target(const QualifiedTag& name);
 std::string excerpt_target(const Repository& repository, const Digest& digest, http::Range range);

@@ -10,7 +10,6 @@ namespace kraken::proxy {
 class ClusterAliases final : public registry::Aliases {
  public:
   explicit ClusterAliases(metadata::Client& metadata) : metadata_(metadata) {}
-  bool in_force() const override { return metadata_.knows_sha512(); }
   net::Task<Digest> find(DigestName name) override { return metadata::find_content(metadata_, std::move(name)); }
 
  private:

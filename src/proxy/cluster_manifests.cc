@@ -91,7 +91,7 @@ net::Task<registry::ManifestContent> ClusterManifests::read(metadata::Client& me
   if (!value) co_return fail(Code::kNotFound, "tag {}:{} not found", repository.str(), tag->str());
   value->pushed_as = found.pushed_as;
   KR_CO_TRY(auto content, co_await content_of(metadata, repository, *value, true));
-  if (value->revision == 0 && found.row->provenance.origin == metadata::Origin::kAdopted && metadata_.records_origins()) {
+  if (value->revision == 0 && found.row->provenance.origin == metadata::Origin::kAdopted) {
     // Only the committed row has the tag's SHA-512 name. Its import was waiting for the same manifest.
     const auto imported = co_await net::with_deadline(kRecheckTimeout, metadata::find_tag(metadata_, repository, *tag, metadata::Intent::kChange));
     if (imported && imported->row && imported->row->digest == content.digest) content.pushed_as = imported->pushed_as;

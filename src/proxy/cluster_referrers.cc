@@ -88,7 +88,7 @@ net::Task<std::optional<registry::Staleness>> ClusterReferrers::judge(Repository
   const auto image = co_await metadata_.get_manifest(repository, subject.key(), metadata::Read::kLocal);
   const bool is_known = image && image->row;
   if (is_known && !image->row->provenance.is_cached()) co_return stale;  // its referrers are pushed here too
-  if (is_known && metadata_.supports(state::NoteReferrersCached::kWire)) {
+  if (is_known) {
     const auto noted = co_await ask(metadata_, metadata_.shards().of(repository),
                                     state::GetReferrersCached{repository, subject.key()}, metadata::Read::kLocal);
     if (noted && noted->is_cached) co_return stale;
@@ -101,10 +101,6 @@ net::Task<std::optional<registry::Staleness>> ClusterReferrers::judge(Repository
 
 net::Task<registry::ReferrersPage> ClusterReferrers::list(Repository repository, DigestName subject,
                                                           std::optional<DigestName> behind) {
-  if (!in_force())
-    co_return fail(Code::kUnsupported,
-                   "the referrers API requires cluster version 2; upgrade all nodes and run `kraken rollout finish` "
-                   "(until then clients use the referrers tag schema)");
   std::optional<Digest> after;
   if (behind) {
     KR_CO_TRY(after, co_await metadata::content_of(metadata_, *std::move(behind)));

@@ -14,7 +14,6 @@ class ClusterReferrers final : public registry::Referrers {
   ClusterReferrers(metadata::Client& metadata, const content::Store& store, bool without_quorum = false)
       : metadata_(metadata), store_(store), without_quorum_(without_quorum) {}
 
-  bool in_force() const override { return metadata_.lists_referrers(); }
   net::Task<registry::ReferrersPage> list(Repository repository, DigestName subject,
                                           std::optional<DigestName> after) override;
 

@@ -13,7 +13,7 @@ class ClusterReplicas final : public registry::Replicas {
  public:
   explicit ClusterReplicas(metadata::Client& metadata) : metadata_(metadata) {}
 
-  std::string cluster() const override { return metadata_.keeps_versions() ? metadata_.here().cluster : ""; }
+  std::string cluster() const override { return metadata_.here().cluster; }
   net::Task<std::optional<registry::TagValue>> take(Repository repository, TagName tag, std::optional<Digest> manifest,
                                                     std::string from, TagVersion version) override {
     metadata::Told told{.repository = std::move(repository),

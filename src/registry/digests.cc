@@ -6,12 +6,6 @@
 
 namespace kraken::registry {
 
-http::Answer no_sha512() {
-  return refuse(400, "DIGEST_INVALID",
-                "sha512 digests require cluster version 2; upgrade all nodes and run `kraken rollout finish`, or push "
-                "with sha256");
-}
-
 std::string name_asked(const http::Exchange& exchange, const Digest& digest) {
   const auto name = sha512_in(exchange);
   return name ? name->str() : digest.str();
@@ -28,13 +22,6 @@ net::Task<Digest> Handlers::content_of(DigestName name) {
   if (const auto digest = name.sha256()) co_return *digest;
   if (interfaces_.aliases == nullptr) co_return fail(Code::kNotFound, "digest {} not found", name.str());
   co_return co_await interfaces_.aliases->find(std::move(name));
-}
-
-std::optional<DigestName> Handlers::name_to_push(const std::string& text, http::Answer& refusal) const {
-  auto name = parse_digest(text, refusal);
-  if (!name || !name->is_sha512() || takes_sha512()) return name;
-  refusal = no_sha512();
-  return std::nullopt;
 }
 
 net::Task<> Handlers::get_digest(http::Exchange& exchange) {

@@ -54,9 +54,6 @@ class Handlers {
   /// Another cluster asks whether to send an image. 410: a later delete supersedes it. 204: it may.
   net::Task<> check_offer(http::Exchange& exchange, Repository repository, Reference reference, PushStamp push);
   net::Task<> take_delete(http::Exchange& exchange, Repository repository, Reference reference, Replicated told);
-  /// Of a push: nullopt where it is none, or cannot be pushed by yet.
-  std::optional<DigestName> name_to_push(const std::string& text, http::Answer& refusal) const;
-  bool takes_sha512() const { return interfaces_.aliases != nullptr && interfaces_.aliases->in_force(); }
   /// Store::check_push, by either kind of name. Ignores a text that is no digest.
   net::Task<> check_push(std::optional<std::string> text);
   net::Task<> send_blob(http::Exchange& exchange, content::Source& source, const Digest& digest);
@@ -82,8 +79,6 @@ std::string name_asked(const http::Exchange& exchange, const Digest& digest);
 std::string shown(const std::string& text);
 /// The Link header of a next page, with the name and `ns` that the client used in place of the mirror's name.
 std::string link_as_asked(const http::RequestHead& request, std::string link);
-/// 400: not every node knows them.
-http::Answer no_sha512();
 /// 404; `reference` as it was asked for.
 http::Answer manifest_unknown(const std::string& repository, const std::string& reference);
 /// A 404 says the name that was asked for, and so nothing of what others may have.

@@ -167,7 +167,6 @@ net::Task<> Handlers::put_manifest(http::Exchange& exchange, Repository reposito
   DigestName name = put.digest;
   if (const auto* asked = std::get_if<DigestName>(&reference)) {
     if (asked->is_sha512()) {
-      if (!takes_sha512()) co_return co_await send(exchange, no_sha512());
       name = DigestName::sha512_of(put.body);
       put.pushed_as = name;
     }
@@ -202,7 +201,7 @@ net::Task<> Handlers::put_manifest(http::Exchange& exchange, Repository reposito
     for (const auto& tag : tags) headers.add("OCI-Tag", tag.str());
   }
   // It promises that the referrers API answers, at every node: clients stop keeping the fallback tag.
-  if (subject && interfaces_.referrers != nullptr && interfaces_.referrers->in_force()) headers.add("OCI-Subject", subject->sha512 ? subject->sha512->str() : subject->digest.str());
+  if (subject && interfaces_.referrers != nullptr) headers.add("OCI-Subject", subject->sha512 ? subject->sha512->str() : subject->digest.str());
   co_return co_await exchange.reply(201, std::move(headers), "");
 }
 

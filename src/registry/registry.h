@@ -189,10 +189,8 @@ struct ReferrersPage {
 class Referrers {
  public:
   virtual ~Referrers() = default;
-  /// Every node lists them. Where not, clients are to keep the fallback tag: no put says OCI-Subject, and `list` is kUnsupported.
-  virtual bool in_force() const = 0;
   /// Those behind `after`. An empty page where subject or repository are not known. A subject is a name, which needs not be there: by its
-  /// SHA-512 it has a list of its own.
+  /// SHA-512 it has a list of its own. kUnsupported: an agent's servers are Uber Kraken's, and clients are to keep the fallback tag.
   virtual net::Task<ReferrersPage> list(Repository repository, DigestName subject, std::optional<DigestName> after) = 0;
 };
 
@@ -200,8 +198,6 @@ class Referrers {
 class Aliases {
  public:
   virtual ~Aliases() = default;
-  /// Every node knows such names. Where not, nothing is pushed by them.
-  virtual bool in_force() const = 0;
   /// kNotFound: nothing was ever pushed by that name.
   virtual net::Task<Digest> find(DigestName name) = 0;
 };
@@ -219,7 +215,7 @@ Result<std::optional<Replicated>> parse_replicated(const http::RequestHead& requ
 class Replicas {
  public:
   virtual ~Replicas() = default;
-  /// This cluster's id; "" while it takes no versions.
+  /// This cluster's id; "" until it has formed.
   virtual std::string cluster() const = 0;
   /// What the tag names from now on: `manifest`, which the repository has, or a later push. No manifest: it was deleted there.
   virtual net::Task<std::optional<TagValue>> take(Repository repository, TagName tag, std::optional<Digest> manifest,

@@ -128,7 +128,6 @@ net::Task<> Handlers::start_upload(http::Exchange& exchange, Repository reposito
   const std::string algorithm = request.query("digest-algorithm").value_or("sha256");
   if (algorithm != "sha256" && algorithm != "sha512")
     co_return co_await send(exchange, refuse(400, "UNSUPPORTED", "unsupported digest-algorithm " + shown(algorithm) + ": expected sha256 or sha512"));
-  if (algorithm == "sha512" && !takes_sha512()) co_return co_await send(exchange, no_sha512());
   if (const auto mount = request.query("mount"); mount) {
     const auto name = DigestName::parse(*mount);
     const auto digest = name ? co_await content_of(*name) : std::unexpected(name.error());
@@ -137,7 +136,7 @@ net::Task<> Handlers::start_upload(http::Exchange& exchange, Repository reposito
     // Whatever kept it from being mounted: the client may always upload instead.
   }
   if (const auto text = request.query("digest"); text) {
-    auto digest = name_to_push(*text, refusal);
+    auto digest = parse_digest(*text, refusal);
     if (!digest) co_return co_await send(exchange, std::move(refusal));
     co_return co_await push_in_one(exchange, repository, *std::move(digest));
   }
@@ -210,7 +209,7 @@ net::Task<> Handlers::put_upload(http::Exchange& exchange, Repository repository
   const auto digest_text = request.query("digest");
   if (!digest_text) co_return co_await send(exchange, digest_missing());
   KR_CO_CHECK(co_await check_push(digest_text));
-  const auto digest = name_to_push(*digest_text, refusal);
+  const auto digest = parse_digest(*digest_text, refusal);
   if (!digest) co_return co_await send(exchange, std::move(refusal));
   KR_CO_TRY(const bool answered, co_await answered_elsewhere(exchange, id));
   if (answered) co_return Result<>{};

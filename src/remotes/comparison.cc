@@ -49,9 +49,6 @@ net::Task<ComparedPage> Comparison::next(std::string remote, Place place, bool a
 
 net::Task<ComparedPage> Comparison::look(std::string remote, Place place, bool adds_tasks) {
   if (replication_.target(remote) == nullptr) co_return fail(Code::kNotFound, "remote {} is not configured", remote);
-  if (!content_.metadata().keeps_versions())
-    co_return fail(Code::kUnavailable,
-                   "replication requires cluster version 2; upgrade all nodes and run `kraken rollout finish`");
   const auto& shards = content_.metadata().shards();
   ComparedPage page;
   if (place.shard >= shards.count()) co_return page;

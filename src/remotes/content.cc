@@ -42,7 +42,7 @@ net::Task<std::optional<Value>> Content::untagged(Repository repository, Digest 
   if (!row) co_return value;
   if (row->provenance.is_cached()) co_return std::nullopt;
   value.subject = row->subject;
-  if (row->provenance.time_ms != 0 || (found->row && metadata_.records_origins()))
+  if (row->provenance.time_ms != 0 || found->row)
     value.version =
         TagVersion{{std::max(row->provenance.time_ms, PushStamp::kUnknownTime), metadata_.here().cluster}, {}};
   co_return value;

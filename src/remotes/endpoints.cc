@@ -33,10 +33,10 @@ Endpoints::Endpoints(const std::vector<config::NotifiedEndpoint>& settings) {
   }
 }
 
-std::vector<std::string> Endpoints::of(const metadata::Change& change, bool with_request) const {
+std::vector<std::string> Endpoints::of(const metadata::Change& change) const {
   std::vector<std::string> out;
   for (const Endpoint& endpoint : all_)
-    if (endpoint.hears(change)) out.push_back(endpoint.target() + (with_request ? encode_request(change.request) : ""));
+    if (endpoint.hears(change)) out.push_back(endpoint.target() + encode_request(change.request));
   return out;
 }
 

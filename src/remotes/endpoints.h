@@ -34,8 +34,8 @@ class Endpoints {
 
   bool empty() const { return all_.empty(); }
   const std::vector<Endpoint>& all() const { return all_; }
-  /// The targets of those that hear of it. `with_request` needs cluster version 3.
-  std::vector<std::string> of(const metadata::Change& change, bool with_request) const;
+  /// The targets of those that hear of it, each with the request that made the change.
+  std::vector<std::string> of(const metadata::Change& change) const;
 
  private:
   std::vector<Endpoint> all_;

@@ -40,8 +40,7 @@ net::Task<bool> RegistryTarget::meet() {
     co_return fail(Code::kUnavailable, "{} returned HTTP {}", server_.host(), answer.status);
   if (!is_one && has_to_be_kraken)
     co_return fail(Code::kUnsupported,
-                   "{} is not a Kraken cluster that supports tag versions; upgrade it, or set the remote's type to "
-                   "registry or stock",
+                   "{} is not a Kraken cluster that supports tag versions; set the remote's type to registry or stock",
                    server_.host());
   if (is_one && cluster == content_.metadata().here().cluster)
     co_return fail(Code::kInvalidArgument, "remote {} is this cluster; a cluster cannot replicate to itself",
@@ -80,7 +79,8 @@ net::Task<std::optional<Digest>> RegistryTarget::tags_checksum(Repository reposi
   KR_CO_TRY(auto response, co_await server_.ask_well(request_of(http::Method::kGet, path), repository.str()));
   KR_CO_TRY(const std::string text, co_await response.read_all(kAnswerBytesMax));
   const auto body = nlohmann::json::parse(text, nullptr, false);
-  if (!body.contains("checksum") || !body["checksum"].is_string()) co_return std::nullopt;  // 0.4.0 sends the tags
+  if (!body.contains("checksum") || !body["checksum"].is_string())
+    co_return fail(Code::kProtocol, "{} sent no checksum of the tags of {}", server_.host(), repository.str());
   KR_CO_TRY(const Digest sum, Digest::parse(body["checksum"].get<std::string>()));
   co_return sum;
 }

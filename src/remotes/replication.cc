@@ -12,7 +12,6 @@ namespace {
 
 using metadata::state::TaskKind;
 
-constexpr Duration kVersionLooked = std::chrono::minutes(1);
 constexpr int kTagPagesMax = 100;
 constexpr std::uint32_t kTagPage = 1000;
 constexpr Duration kJustLeading = std::chrono::seconds(10);
@@ -195,7 +194,6 @@ net::Task<bool> Replication::may_go(Value value, const Remote& remote) const {
 
 net::Task<Replication::Again> Replication::run(tasks::Due due) {
   const auto& row = due.task.row;
-  if (!content_.metadata().keeps_versions()) co_return kVersionLooked;
   Lane* const lane = lane_of(row.target);
   if (lane == nullptr) {
     if (const auto why = unusable_.find(row.target); why != unusable_.end())

@@ -19,7 +19,6 @@ class Aliases final : public registry::Aliases {
   Aliases(Cluster& cluster, net::FilePool& pool, std::filesystem::path file)
       : cluster_(cluster), pool_(pool), memory_(std::make_shared<TagMemory>(std::move(file))) {}
 
-  bool in_force() const override { return false; }  // nothing is pushed through an agent
   net::Task<Digest> find(DigestName name) override;
   /// For a clean stop.
   void close() { memory_->close(); }

@@ -22,7 +22,6 @@ class Referrers final : public registry::Referrers {
   /// Keeps about `files_max` lists, those that were confirmed last.
   Referrers(Cluster& cluster, net::FilePool& pool, std::filesystem::path folder, std::size_t files_max = kFilesMax);
 
-  bool in_force() const override { return false; }  // nothing is put through an agent
   net::Task<registry::ReferrersPage> list(Repository repository, DigestName subject,
                                           std::optional<DigestName> after) override;
 

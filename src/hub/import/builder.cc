@@ -56,7 +56,6 @@ net::Task<artifact::Files> Builder::list(backend::HubClient& hub, backend::HubRe
 }
 
 net::Task<Digest> Builder::build(backend::HubClient& hub, QualifiedTag name, artifact::Files content) {
-  KR_CO_CHECK(metadata_.require_version(content.hub_part.empty() ? 3 : 5, "importing from a hub"));
   KR_CO_TRY(const auto slot, co_await builds_.take());
   Job job{hub, std::move(name.repository), std::move(name.tag), {content.hub_id, content.revision}};
   if (content.hub_part == Part::kListing) {

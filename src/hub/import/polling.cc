@@ -63,7 +63,6 @@ net::Task<std::optional<std::string>> Importer::find_stored(ImportRequest reques
 net::Task<Import> Importer::poll(ImportRequest request) {
   const QualifiedTag name = request.name;
   const Repository& repository = name.repository;
-  request.takes_reference &= deps_.metadata.knows(5);
   KR_CO_TRY(auto stored, co_await net::with_deadline(2 * kPollWait, find_stored(request), "reading the tag"));
   if (stored) co_return Import{.reference = *stored};
   if (scope_.size() >= kRunsMax) co_return fail(Code::kOverloaded, "too many imports are running");

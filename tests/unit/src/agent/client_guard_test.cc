@@ -32,7 +32,6 @@ class ClientGuardTest : public ::testing::Test, registry::Aliases, registry::Mir
     node_.stop(0ms);
   }
 
-  bool in_force() const override { return true; }
   net::Task<Digest> find(DigestName /*name*/) override { co_return blob_.digest; }
   net::Task<std::optional<Repository>> find(std::string host, Repository repository) override {
     if (host == "unknown") co_return fail(Code::kNotFound, "not mirrored");

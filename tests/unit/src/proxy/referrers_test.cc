@@ -2,6 +2,7 @@
 
 #include <thread>
 
+#include "src/net/loop.h"
 #include "src/proxy/cluster_referrers.h"
 #include "tests/unit/src/proxy/fixture.h"
 
@@ -36,6 +37,19 @@ class ReferrersTest : public ProxyTest {
     const std::string body = artifact(subject, type, note);
     return push_manifest(kRepository, Digest::of(body).str(), body, media_type::kOciManifest);
   }
+  /// By an entry that gives it no row among its subject's referrers.
+  void attach_without_row(const Digest& subject, const std::string& type, const std::string& note) {
+    const std::string body = artifact(subject, type, note);
+    metadata::state::PutManifest put;
+    put.repository = Repository::parse(kRepository).value();
+    put.manifest = push_blob(kRepository, body);
+    put.push = metadata_.new_push(port_.now());
+    put.media_type = media_type::kOciManifest;
+    put.size = body.size();
+    put.subject = subject;
+    net::Loop loop;
+    EXPECT_TRUE(net::block_on(loop.executor(), metadata_.propose(put)).value().done());
+  }
   kraken::test::Reply ask(const Digest& subject, const std::string& more = "") {
     return http_->get("/v2/" + std::string(kRepository) + "/referrers/" + subject.str() + more);
   }
@@ -45,12 +59,7 @@ class ReferrersTest : public ProxyTest {
     return out;
   }
 
-  std::uint32_t version_ = 2;
-  metadata::ClientOptions options_{.random = {}, .version = [this] { return version_; }};
-  metadata::Client versioned_{port_, port_.shards(), port_.blocks, options_};
-  ClusterManifests manifests_{versioned_, registry::test::manifest_reader(&store_), blobs_};
-  const content::Store store_{port_.blocks, blobs_, manifests_};
-  ClusterReferrers referrers_{versioned_, store_};
+  ClusterReferrers referrers_{metadata_, store_};
 };
 
 TEST_F(ReferrersTest, AnUnknownSubjectHasNone) {
@@ -120,13 +129,9 @@ TEST_F(ReferrersTest, AnnotationsThatAreTooLongForTheirRowAreReadFromTheManifest
   EXPECT_EQ(notes(ask(subject, "?artifactType=a/b")), (std::multiset<std::string>{note}));
 }
 
-TEST_F(ReferrersTest, BeforeEveryNodeListsThemClientsKeepTheFallbackTagWhoseEntriesAreMergedIn) {
-  version_ = 1;
+TEST_F(ReferrersTest, ThoseWithoutARowAndTheEntriesOfTheFallbackTagAreMergedIn) {
   const Digest subject = push_image(kRepository, "v1", "a");
-  const auto early = attach(subject, "a/b", "early");
-  EXPECT_EQ(early.status, 201);
-  EXPECT_FALSE(early.headers.has("OCI-Subject"));
-  EXPECT_EQ(ask(subject).status, 404);
+  attach_without_row(subject, "a/b", "early");
   // What has no subject, as some clients make it, and what is of another image.
   const Digest plain = push_image(kRepository, "v2", "b");
   const std::string foreign = artifact(plain, "a/b", "of another");
@@ -136,7 +141,6 @@ TEST_F(ReferrersTest, BeforeEveryNodeListsThemClientsKeepTheFallbackTagWhoseEntr
   list["manifests"][0]["annotations"] = {{"note", "listed"}};
   ASSERT_EQ(push_manifest(kRepository, "sha256-" + subject.hex(), list.dump(), media_type::kOciIndex).status, 201);
 
-  version_ = 2;
   for (int i = 0; i < 2; ++i) EXPECT_EQ(notes(ask(subject)), (std::multiset<std::string>{"early", "listed"}));
   EXPECT_EQ(notes(ask(subject, "?artifactType=a/plain")), (std::multiset<std::string>{"listed"}));
 }

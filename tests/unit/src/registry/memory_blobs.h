@@ -174,9 +174,7 @@ class MemoryBlobs : public content::Blobs, public BlobWriter {
 /// Knows what a test says.
 class MemoryAliases final : public Aliases {
  public:
-  bool all_nodes_know = true;
   std::map<DigestName, Digest> known;
-  bool in_force() const override { return all_nodes_know; }
   net::Task<Digest> find(DigestName name) override {
     const auto found = known.find(name);
     if (found == known.end()) co_return fail(Code::kNotFound, "nothing was pushed as {}", name.str());

@@ -111,17 +111,5 @@ TEST_F(Sha512Names, ATagAnswersWithTheNameItWasPushedWith) {
   EXPECT_EQ(http_->get(manifests + content.digest.str()).header("Docker-Content-Digest"), content.digest.str());
 }
 
-TEST_F(Sha512Names, AreNotTakenWhileSomeNodeDoesNotKnowThem) {
-  aliases_.all_nodes_know = false;
-  const auto name = DigestName::sha512_of(kManifest).str();
-  for (const auto& reply :
-       {http_->put(manifests + name, kManifest), http_->post(blobs + "uploads/?digest=" + name, kManifest),
-        http_->post(blobs + "uploads/?digest-algorithm=sha512")}) {
-    EXPECT_EQ(reply.status, 400);
-    EXPECT_NE(reply.body.find("kraken rollout finish"), std::string::npos) << reply.body;
-  }
-  EXPECT_EQ(blobs_.size(), 0U);
-}
-
 }  // namespace
 }  // namespace kraken::registry::test
