@@ -10,7 +10,7 @@
 namespace kraken {
 namespace {
 
-/// Version 2 writes "max" for no limit, and version 1 writes -1.
+/// For no limit, cgroup v2 writes "max" and cgroup v1 writes -1.
 std::optional<std::size_t> quota_in(const std::filesystem::path& group) {
   std::int64_t quota = 0;
   std::int64_t period = 0;

@@ -20,7 +20,7 @@ namespace kraken {
 enum class Presence : std::uint8_t {
   kRequired,  // always written, an empty optional as null; a message without it is invalid
   kSparse,    // omitted while it is empty, zero or false
-  kAdded,     // always written, but earlier releases omit it; never for a value whose default would mean "healthy"
+  kAdded,     // always written, but a message may lack it; never for a value whose default would mean "healthy"
 };
 
 /// Valid JSON that is passed on without being interpreted.

@@ -41,8 +41,7 @@ void measure_process() {
     metrics::gauge(name, help).set(static_cast<double>(value));
   };
   const Memory memory = process_memory();
-  for (const char* name : {"process_resident_memory_bytes", "kr_process_resident_bytes"})
-    set(name, "Resident memory of the process, in bytes", memory.resident_bytes);
+  set("process_resident_memory_bytes", "Resident memory of the process, in bytes", memory.resident_bytes);
   set("process_virtual_memory_bytes", "Virtual memory of the process, in bytes", memory.virtual_bytes);
   set("process_start_time_seconds", "Start of the process, in seconds since the Unix epoch",
       in_seconds(kProcessStart.time_since_epoch()));

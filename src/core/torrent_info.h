@@ -48,7 +48,7 @@ struct TorrentInfo {
 
   /// Without hashes yet. kInvalidArgument, kTooLarge.
   static Result<TorrentInfo> growing(Digest digest, std::uint64_t length, std::uint64_t piece_length, Growth growth);
-  /// Also reads plain metainfo, which earlier releases and Uber Kraken return.
+  /// Also reads plain metainfo, which Uber Kraken returns.
   static Result<TorrentInfo> parse(std::string_view json);
   std::string json() const;
 

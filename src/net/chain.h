@@ -20,7 +20,7 @@ int check_signers(int is_good, X509_STORE_CTX* context);
 
 /// Verifies a server. Enrolled agents choose some of their addresses, so none may stand in for a server at one of them.
 int check_server(int is_good, X509_STORE_CTX* context);
-/// Also accepts any agent: NAT hides its address, and agent CAs of earlier releases allow only client authentication.
+/// Also accepts any agent: NAT hides its address, and a stored agent CA may allow only client authentication.
 int check_server_or_agent(int is_good, X509_STORE_CTX* context);
 
 /// The peer's certificate and intermediates in PEM.

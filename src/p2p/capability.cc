@@ -15,7 +15,7 @@ using std::chrono::seconds;
 
 /// The same keys sign tokens (src/access/tokens.h), which never begin so.
 constexpr std::string_view kKind = "kraken capability 1\n";
-/// The holder is written as one more address, which earlier releases read and ignore. No real one contains a space.
+/// The format has no field for the holder, so it is written as one more address. No real one contains a space.
 constexpr std::string_view kHolderMark = "holder ";
 constexpr std::size_t kSignatureBytes = 64;
 constexpr std::size_t kTextBytesMax = 8 * 1024;

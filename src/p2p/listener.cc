@@ -100,7 +100,7 @@ net::Task<void> Listener::respond_again(std::shared_ptr<Wire> wire, std::shared_
   co_return Result<>{};
 }
 
-/// The connection closes unless it is passed on. That is the only refusal that older peers know.
+/// The connection closes unless it is passed on. That is the only refusal that Uber Kraken's peers know.
 net::Task<void> Listener::respond(std::shared_ptr<Wire> wire, Decoded<Message> message) {
   PeerInfo peer{{}, wire->remote_address()};
   if (message && !std::holds_alternative<Handshake>(*message))

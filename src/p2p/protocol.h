@@ -37,7 +37,7 @@ struct Handshake {
   std::string ns;         // of the download; empty in an answer
   std::vector<std::pair<PeerId, std::string>> neighbours;  // coded bitfields of whom the sender is connected to
   std::string capability = {};  // that it may have the blob (capability.h); empty: it shows none
-  std::uint32_t requests_max = 0;  // unanswered ones that the sender accepts; 0: it predates this and the following fields, and Release
+  std::uint32_t requests_max = 0;  // unanswered ones that the sender accepts; 0: like Uber Kraken, it lacks this and the following fields, and Release
   std::string host = {};           // of a dialling agent, as it announces them
   std::uint16_t port = 0;
   Zone zone = {};

@@ -53,7 +53,7 @@ net::Task<void> Tracking::follow_tracker(SessionPtr session) {
           session, {code == Code::kDigestMismatch ? code : Code::kUnavailable, applied.error().detail});
     }
   }
-  // Under the final infohash, which later hosts and earlier releases use.
+  // Under the final infohash, which later hosts and Uber Kraken's peers use.
   co_return co_await announce(session, session->swarm().is_verified());
 }
 

@@ -14,7 +14,7 @@ using namespace std::chrono_literals;
 /// A connection of this torrent, unique in the process.
 using ConnectionId = Strong<std::uint32_t, struct ConnectionIdTag>;
 
-/// Unanswered requests that one connection may carry: to this release, and to earlier ones or Uber Kraken.
+/// Unanswered requests that one connection may carry: at most, and to a peer that names no limit, like Uber Kraken's.
 inline constexpr std::uint32_t kRequestsMax = 192;
 inline constexpr std::uint32_t kLegacyRequestsMax = 16;
 /// Of adjacent pieces that travel as one payload.

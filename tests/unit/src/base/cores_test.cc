@@ -22,7 +22,7 @@ TEST(Cores, TheLowestQuotaUpToTheRootCounts) {
   EXPECT_EQ(cgroup_cores("0::/pod/agent\n", mount.path()), 3U);
   EXPECT_EQ(cgroup_cores("0::/\n", mount.path()), 8U);
 
-  // In a container, version 1 names the host's path but mounts only the container's group.
+  // In a container, cgroup v1 names the host's path but mounts only the container's group.
   const std::string version_1 = "5:cpuset:/other\n4:cpu,cpuacct:/docker/1\n";
   write("cpu,cpuacct/cpu.cfs_period_us", "100000\n");
   write("cpu,cpuacct/cpu.cfs_quota_us", "-1\n");

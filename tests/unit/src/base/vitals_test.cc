@@ -17,7 +17,7 @@ TEST(Vitals, TellMemoryDisksAndWhetherItIsReady) {
   measure_ready(true);
   measure({.store = "blobs", .path = "/", .reserve_bytes = 4096, .full = true});
   const std::string text = scrape();
-  EXPECT_THAT(text, HasSubstr("kr_process_resident_bytes "));
+  EXPECT_THAT(text, HasSubstr("process_resident_memory_bytes "));
   EXPECT_THAT(text, HasSubstr("kraken_ready 1\n"));
   EXPECT_THAT(text, HasSubstr("kraken_disk_reserve_bytes{store=\"blobs\"} 4096\n"));
   EXPECT_THAT(text, HasSubstr("kraken_disk_full{store=\"blobs\"} 1\n"));

@@ -29,7 +29,7 @@ TEST(TorrentInfo, ASourceMayBeBehindButNotDifferent) {
   EXPECT_EQ(known.hashes_end(), 2U);
 }
 
-TEST(TorrentInfo, EarlierReleasesAndThisOneReadEachOthersMetainfo) {
+TEST(TorrentInfo, UberKrakenAndThisOneReadEachOthersMetainfo) {
   const MetaInfo plain = make_metainfo("hello", 4 << 20);
   EXPECT_FALSE(TorrentInfo::parse(plain.json()).value().is_hashed());
   const TorrentInfo hashed{.metainfo = plain, .hashes = {last_piece_hash(plain.digest)}};

@@ -148,7 +148,7 @@ class MemoryTracker final : public Announcer {
     std::scoped_lock lock(mutex_);
     peers_[infohash][peer.peer_id] = std::move(peer);
   }
-  /// Without hashes it is a tracker of an earlier release.
+  /// Without hashes it is like Uber Kraken's tracker.
   void know(const MetaInfo& metainfo, std::vector<PieceHash> hashes = {}) {
     std::scoped_lock lock(mutex_);
     metainfos_[metainfo.digest] = {.metainfo = metainfo, .hashes = std::move(hashes)};
