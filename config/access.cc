@@ -67,27 +67,10 @@ Result<AccessRule> rule_of(const Tree& tree) {
 
 }  // namespace
 
-bool has_pattern_admin(const std::vector<AccessRule>& rules) { return with_preheat_for_pattern_admin(rules) != rules; }
-
-std::vector<AccessRule> with_preheat_for_pattern_admin(const std::vector<AccessRule>& rules) {
-  std::vector<AccessRule> out = rules;
-  for (AccessRule& rule : out)
-    if (std::ranges::count(rule.repositories, "**") == 0)
-      std::ranges::replace(rule.may, std::string("admin"), std::string("preheat"));
-  return out;
-}
-
-std::string pattern_admin_note(const Access& access, std::optional<bool> had_teams) {
-  if (!has_pattern_admin(access.rules)) return {};
-  const std::string start = "`admin` on a pattern in access.rules ";
-  const bool is_auto = access.pattern_admin == "auto";
-  if (is_auto && !had_teams)
-    return start +
-           "makes a team administrator in a new cluster and in one that has run at version 5, and otherwise allows "
-           "only "
-           "preheating; `kraken status` shows which, and access.pattern_admin sets it";
-  if (is_auto ? *had_teams : access.pattern_admin == "team") return start + "makes a team administrator";
-  return start + "allows only preheating, as in 0.4.0; to make team administrators, set `access.pattern_admin: team`";
+bool has_pattern_admin(const std::vector<AccessRule>& rules) {
+  return std::ranges::any_of(rules, [](const AccessRule& rule) {
+    return std::ranges::count(rule.may, "admin") > 0 && std::ranges::count(rule.repositories, "**") == 0;
+  });
 }
 
 Result<> check(const AccessRule& rule) {

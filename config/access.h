@@ -51,7 +51,6 @@ struct Access {
   bool enabled = false;  // also without any of the next three: users and rights are the cluster's own
   std::string htpasswd;
   std::vector<AccessRule> rules;
-  std::string pattern_admin = "auto";  // or "team", "preheat"
   std::vector<Issuer> issuers;
   std::string realm;
   struct Audit {
@@ -65,11 +64,6 @@ struct Access {
 
 /// Whether a rule has `admin` on a pattern other than "**".
 bool has_pattern_admin(const std::vector<AccessRule>& rules);
-/// The rules as 0.4.0 read them: such an `admin` becomes `preheat`.
-std::vector<AccessRule> with_preheat_for_pattern_admin(const std::vector<AccessRule>& rules);
-/// A sentence on what such an `admin` allows; empty without one. `had_teams`: whether the cluster was created at
-/// version 5 or later, or has run at version 5; none if that is unknown.
-std::string pattern_admin_note(const Access& access, std::optional<bool> had_teams);
 
 /// kInvalidArgument: which of its words is none.
 Result<> check(const AccessRule& rule);

@@ -439,7 +439,6 @@ std::vector<Option<NodeConfig>> make_node_options() {
                                                        "to: [user:alice], may: [pull, push]}`. Rules are additive. With no rules, "
                                                        "authenticated users may pull, push and overwrite, agents may pull, and anonymous "
                                                        "requests are denied. Must match on all nodes."}));
-  KR_OPTION(access.pattern_admin, reloads(choice({"auto", "team", "preheat"}, "What `admin` on a pattern in `access.rules` allows. `team` makes a [team administrator](../guides/teams.md#team-administrators); `preheat` allows only preheating. `auto` is `team`, except in a cluster that was [upgraded](../operations/upgrade.md) past version 5 without running at it. Must match on all nodes.")));
   KR_OPTION(access.issuers, reloads({Kind::kIssuers, "Trusted JWT issuers, as `{issuer, audience, claims}`; see [authentication](../guides/authentication.md). Must match on all nodes."}));
   KR_OPTION(access.audit.file, reloads(path("Audit log file. Every write, denied request and failed login is logged as a JSON line before the "
                                             "response is sent. If empty, there is no audit log.")));

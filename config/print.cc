@@ -144,7 +144,7 @@ std::string print(const NodeConfig& config) {
 std::string print(const AgentConfig& config) { return print_all(config, agent_options()); }
 
 std::map<std::string, std::string> shared_values(const NodeConfig& config) {
-  static constexpr std::array kSharedKeys{"access.issuers", "access.pattern_admin", "access.rules", "backends", "backup.schedule", "build_index.backends", "build_index.remotes",
+  static constexpr std::array kSharedKeys{"access.issuers", "access.rules", "backends", "backup.schedule", "build_index.backends", "build_index.remotes",
                                           "gc.hold", "hashring.hash", "hashring.max_replica", "metainfogen.piece_lengths", "notifications.endpoints",
                                           "origin.backends", "p2p.access", "protect", "registry.mirrors", "registry.names", "registry.passthrough", "registry.sparse_indexes", "remotes", "retention"};
   std::map<std::string, std::string> values{{"access", config.access.is_on() ? "on" : "off"}};

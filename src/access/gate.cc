@@ -140,16 +140,7 @@ void Gate::share(Directory directory) {
 }
 
 Result<Gate::Policy> Gate::make_policy(const config::Access& access) const {
-  KR_TRY(Policy policy, make_policy(access, access.pattern_admin != "preheat"));
-  if (access.pattern_admin == "auto" && config::has_pattern_admin(access.rules)) {
-    KR_TRY(Policy before_teams, make_policy(access, false));
-    policy.before_teams = std::make_shared<const Policy>(std::move(before_teams));
-  }
-  return policy;
-}
-
-Result<Gate::Policy> Gate::make_policy(const config::Access& access, bool has_team_admins) const {
-  auto all = has_team_admins ? access.rules : config::with_preheat_for_pattern_admin(access.rules);
+  auto all = access.rules;
   all.insert(all.end(), directory_.rules().begin(), directory_.rules().end());
   if (all.empty() && !directory_.has_only_rules()) all = rules_without_any();
   KR_TRY(Rules rules, Rules::make(std::move(all), directory_.groups(), access.issuers));
@@ -165,10 +156,8 @@ void Gate::publish(Policy policy) {
 }
 
 std::shared_ptr<const Gate::Policy> Gate::policy() const {
-  std::unique_lock lock(mutex_);
-  auto current = policy_;
-  lock.unlock();
-  return current && current->before_teams && !had_teams() ? current->before_teams : current;
+  const std::scoped_lock lock(mutex_);
+  return policy_;
 }
 
 void Gate::refresh() {

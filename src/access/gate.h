@@ -66,13 +66,10 @@ class Gate {
   std::set<std::string> patterns_granted_to(std::string_view subject) const {
     return policy()->rules.patterns_granted_to(subject);
   }
-  std::string pattern_admin_note() const { return config::pattern_admin_note(policy()->config, had_teams()); }
 
   // Set these before the first request.
   /// Whether a repository needs a pull secret, so that only agents which check those may read it.
   std::function<bool(std::string_view repository)> needs_pull_secret = [](std::string_view) { return false; };
-  /// As config::pattern_admin_note has it.
-  std::function<bool()> had_teams = [] { return true; };
   /// Whether all nodes accept Login::credential.
   std::function<bool()> accepts_logins = [] { return true; };
 
@@ -100,16 +97,13 @@ class Gate {
     config::Access config;
     Rules rules;
     std::string shared_state;
-    std::shared_ptr<const Policy> before_teams = nullptr;  // applies instead, unless had_teams()
   };
 
   Gate(std::shared_ptr<const net::Certificates> certificates, net::FilePool& pool);
   std::shared_ptr<const Policy> policy() const;
-  /// REQUIRES for these three: changing_ is held.
+  /// REQUIRES for these two: changing_ is held.
   Result<Policy> make_policy(const config::Access& access) const;
   void publish(Policy policy);
-  /// Reads `admin` on a pattern in the configuration as `preheat`, or not.
-  Result<Policy> make_policy(const config::Access& access, bool has_team_admins) const;
   Realm realm(const Policy& policy);
   /// Drops unused groups, and rejects a disabled subject.
   void vet(Caller& caller, const Rules& rules) const;

@@ -5,7 +5,6 @@
 #include "config/issuers.h"
 #include "src/base/json_fields.h"
 #include "src/base/log.h"
-#include "src/metadata/had_teams.h"
 #include "src/metadata/settings.h"
 #include "src/net/deadline.h"
 #include "src/teams/stored.h"
@@ -30,9 +29,6 @@ Service::Service(Deps dependencies, const kv::View& store) : deps(dependencies) 
   if (deps.gate != nullptr) {
     deps.gate->needs_pull_secret = std::bind_front(&PullSecrets::is_private, &pull_secrets);
     deps.gate->accepts_logins = [this] { return deps.metadata.knows(metadata::kLoginsEnded.since); };
-    deps.gate->had_teams = [this] {
-      return metadata::had_teams(deps.metadata.options().version(), has_teams_record_ || deps.is_new_cluster());
-    };
   }
   if (deps.backends != nullptr)
     deps.backends->on_upstream_request = [this](const std::string& repository) {
@@ -62,8 +58,6 @@ void Service::apply(const std::vector<metadata::Setting>& changes) {
       const std::scoped_lock lock(mutex_);
       blocks_.erase(name);
       if (const auto block = kBlocks.value_of(row)) blocks_[name] = *block;
-    } else if (metadata::kHadTeams.has(row.name)) {
-      has_teams_record_ = row.exists();
     } else if (metadata::kCachedFrom.has(row.name)) {
       const CachedFrom record = metadata::kCachedFrom.value_of(row).value_or(CachedFrom());
       cached.set(name, row.exists() ? std::optional(record) : std::nullopt);
@@ -120,7 +114,6 @@ std::vector<std::string> Service::notes() const {
                                 token.name, to_rfc3339(token.at)));
   if (tokens.size() > kNamedMax)
     notes.push_back(fmt::format("{} more tokens in use expire soon; see `kraken token ls`", tokens.size() - kNamedMax));
-  if (std::string note = deps.gate->pattern_admin_note(); !note.empty()) notes.push_back(std::move(note));
   return notes;
 }
 

@@ -22,7 +22,6 @@ class Service {
     access::Gate* gate;           // null without authentication
     backend::Backends* backends;  // may be null
     bool has_passthrough;
-    std::function<bool()> is_new_cluster = [] { return false; };  // before kHadTeams is written
   };
   /// Applies the rows in `store`.
   Service(Deps dependencies, const kv::View& store);
@@ -53,8 +52,7 @@ class Service {
   net::Task<> forget_permissions(std::string subject) const;
   net::Task<> tidy_cached(std::vector<Usage> repositories);
 
-  Quotas::Limits limits_;  // only `apply` uses it
-  std::atomic<bool> has_teams_record_ = false;
+  Quotas::Limits limits_;                // only `apply` uses it
   mutable std::mutex mutex_;             // guards the rest
   std::map<std::string, Block> blocks_;  // by row
   std::shared_ptr<const AgentPolicy> agent_policy_;

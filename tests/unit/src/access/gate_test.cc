@@ -250,21 +250,15 @@ TEST_F(GateTest, NeedsANodesCertificate) {
   EXPECT_THAT(refused.error().detail, HasSubstr("kraken cert issue node"));
 }
 
-TEST_F(GateTest, AdminOnAPatternKeepsItsMeaningUntilTheOperatorChangesIt) {
+TEST_F(GateTest, AdminOnAPatternMakesATeamAdministrator) {
+  EXPECT_FALSE(config::has_pattern_admin(access_.rules));
+  EXPECT_EQ(status(ask("r", basic("alice:geheim")), Need::a_team_admin()), 403);
   access_.rules.push_back({{"team-a/**"}, {"user:alice"}, {"admin"}});
-  const struct {
-    const char* setting;
-    bool had_teams, is_admin;
-  } rows[] = {{"auto", false, false}, {"auto", true, true}, {"team", false, true}, {"preheat", true, false}};
-  for (const auto& [setting, had_teams, is_admin] : rows) {
-    access_.pattern_admin = setting;
-    gate_->had_teams = [had_teams] { return had_teams; };
-    ASSERT_TRUE(gate_->take(access_));
-    EXPECT_EQ(status(ask("r", basic("alice:geheim")), Need::a_team_admin()), is_admin ? 200 : 403) << setting;
-    EXPECT_TRUE(gate_->explain("user:alice", Verb::kPreheat, "team-a/app").is_allowed);
-    EXPECT_EQ(gate_->pattern_admin_note().contains("only preheating"), !is_admin);
-    EXPECT_EQ(status(ask("r", basic("root:geheim")), Need::a_node()), 200);
-  }
+  EXPECT_TRUE(config::has_pattern_admin(access_.rules));
+  ASSERT_TRUE(gate_->take(access_));
+  EXPECT_EQ(status(ask("r", basic("alice:geheim")), Need::a_team_admin()), 200);
+  EXPECT_TRUE(gate_->explain("user:alice", Verb::kPreheat, "team-a/app").is_allowed);
+  EXPECT_EQ(status(ask("r", basic("root:geheim")), Need::a_node()), 200);
 }
 
 TEST_F(GateTest, ARobotGetsNoAdminThroughAGroup) {
