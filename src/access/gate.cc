@@ -52,7 +52,7 @@ Caller read_caller(const Operation& operation) {
 }
 
 /// Completes a token that is given for another one.
-Gate::Login exchanged(const Token& proof, Token token, bool gives_credential) {
+Gate::Login exchanged(const Token& proof, Token token) {
   const WallTime now = system_clock().wall();
   token.lists_catalog = proof.lists_catalog;
   token.issuer = proof.issuer;
@@ -66,7 +66,7 @@ Gate::Login exchanged(const Token& proof, Token token, bool gives_credential) {
   Gate::Login login{.token = token, .refusal = std::nullopt};
   token.scopes.clear();
   token.is_login = true;
-  if (gives_credential && !proof.outlasts_login) login.credential = std::move(token);
+  if (!proof.outlasts_login) login.credential = std::move(token);
   return login;
 }
 
@@ -385,7 +385,7 @@ net::Task<Gate::Login> Gate::log_in(const Operation& operation, std::string logi
   if (!caller.robot_secret.empty()) token.mark = caller.robot_secret;
   if (caller.until) token.until = std::min(token.until, *caller.until);
   if (!caller.token) co_return Login{.token = std::move(token), .refusal = std::nullopt};
-  co_return exchanged(*caller.token, std::move(token), accepts_logins());
+  co_return exchanged(*caller.token, std::move(token));
 }
 
 }  // namespace kraken::access

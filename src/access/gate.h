@@ -67,11 +67,9 @@ class Gate {
     return policy()->rules.patterns_granted_to(subject);
   }
 
-  // Set these before the first request.
-  /// Whether a repository needs a pull secret, so that only agents which check those may read it.
+  /// Whether a repository needs a pull secret, so that only agents which check those may read it. Set it before the
+  /// first request.
   std::function<bool(std::string_view repository)> needs_pull_secret = [](std::string_view) { return false; };
-  /// Whether all nodes accept Login::credential.
-  std::function<bool()> accepts_logins = [] { return true; };
 
   /// Applies the configuration. An error changes nothing. Blocks.
   Result<> take(const config::Access& access);

@@ -64,7 +64,7 @@ net::Task<void> add_referrers(ImageSources sources, content::Permit permit, Dige
   }
   KR_CO_TRY(const Repository repository, permit.repository());
   bool more = false;
-  if (local_only && sources.referrers->in_force()) {
+  if (local_only) {
     KR_CO_TRY(const auto page, co_await sources.metadata->list_referrers(repository, subject.key(), std::nullopt));
     for (const auto& [digest, row] : page.referrers) add(digest, row.artifact_type, row.annotations);
     more = page.more;

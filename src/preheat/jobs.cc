@@ -74,7 +74,6 @@ void Jobs::apply_changes() {
 }
 
 net::Task<Jobs::List> Jobs::read() {
-  KR_CO_CHECK(client_.require_version(kClusterVersion, "preheat"));
   KR_CO_TRY(const auto rows, co_await client_.settings().list(kPreheatJobs.prefix));
   KR_CO_TRY(auto jobs, jobs_in(rows));
   for (Job& job : jobs) {

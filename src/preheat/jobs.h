@@ -12,10 +12,6 @@
 
 namespace kraken::preheat {
 
-inline constexpr std::uint32_t kClusterVersion = 3;
-/// An earlier leader would drop the flag from a job, and report success after the download.
-inline constexpr std::uint32_t kUnpackClusterVersion = 6;
-
 using jobs::State;
 
 /// The targets are the nodes, counted as one, and each agent.

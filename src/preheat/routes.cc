@@ -84,12 +84,12 @@ net::Task<Digest> resolve(const Deps& deps, Repository repository, std::string s
   co_return manifest.digest;
 }
 
-Result<> check_unpack(const Deps& deps, const api::PreheatRequest& request) {
+Result<> check_unpack(const api::PreheatRequest& request) {
   if (!request.unpack) return {};
   if (request.agents.empty()) return fail(Code::kInvalidArgument, "--unpack needs --agents, because nodes run nothing");
   if (!request.include.empty())
     return fail(Code::kInvalidArgument, "--unpack needs the whole image, so it cannot be used with --include");
-  return deps.metadata.require_version(kUnpackClusterVersion, "preheat --unpack");
+  return {};
 }
 
 /// Of a notification.
@@ -100,7 +100,6 @@ struct PushEvent {
 
 net::Task<Job> start_job(Service& service, const RequestHead& head, api::PreheatRequest request,
                          std::optional<PushEvent> event = std::nullopt) {
-  KR_CO_CHECK(service.deps.metadata.require_version(kClusterVersion, "preheat"));
   KR_CO_TRY(const auto repository, Repository::parse(request.image.substr(0, request.image.find_first_of(":@"))));
   const std::string reference =
       request.image.size() > repository.str().size() ? request.image.substr(repository.str().size() + 1) : "latest";
@@ -112,11 +111,10 @@ net::Task<Job> start_job(Service& service, const RequestHead& head, api::Preheat
       !may(head, http::Verb::kPreheat, repository.str()))
     co_return fail(Code::kDenied, "preheating agents requires push, preheat or admin permission on {}",
                    repository.str());
-  if (!request.include.empty()) KR_CO_CHECK(service.deps.metadata.require_version(4, "preheat --include"));
   if (encode(request.include).size() > kIncludeBytesMax || std::ranges::any_of(request.include, &std::string::empty))
     co_return fail(Code::kInvalidArgument, "file patterns must not be empty, or exceed {} bytes in total",
                    kIncludeBytesMax);
-  KR_CO_CHECK(check_unpack(service.deps, request));
+  KR_CO_CHECK(check_unpack(request));
   const std::string& platform = request.platform;
   if (!is_word(platform, "/._") || !(platform.empty() || platform == registry::kAllPlatforms || platform.contains('/')))
     co_return fail(Code::kInvalidArgument, "invalid platform: expected OS/ARCH[/VARIANT] or all");
@@ -224,8 +222,7 @@ net::Task<> take_notification(bool unpacks, Service& service, Exchange& exchange
     const PushEvent push{is_word(id, "-_") ? id : "", member_text(target, "tag")};
     const auto job = co_await start_job(service, head, request, push);
     if (job) continue;
-    if (job.error().code != Code::kInvalidArgument && job.error().refused != Refused::kObject &&
-        service.deps.metadata.knows(kClusterVersion))
+    if (job.error().code != Code::kInvalidArgument && job.error().refused != Refused::kObject)
       co_return std::unexpected(job.error());
     log::warn("preheat.event_skipped", "error=\"{}\"", job.error().detail);
   }

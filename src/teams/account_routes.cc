@@ -60,8 +60,6 @@ net::Task<Applied> create_token(Context& context, const RequestHead& head, api::
   KR_CO_TRY(Applied applied, renew(robot, head, request));
   if (std::ranges::count(robot.may, "admin") > 0)
     co_return fail(Code::kInvalidArgument, "a token cannot have admin, with which it could renew itself");
-  if (std::ranges::count(robot.may, "preheat") > 0)
-    KR_CO_CHECK(context.metadata.require_version(6, "granting preheat"));
   for (const std::string& pattern :
        context.service.deps.gate->patterns_granted_to(std::string(access::kRobotPrefix) + robot.name))
     if (!may(head, http::Verb::kAdmin, pattern))
@@ -120,7 +118,7 @@ net::Task<Applied> set_disabled(Context& context, const RequestHead& head, api::
   if (head.method == http::Method::kDelete) co_return co_await remove_row(context, row, subject + " was not disabled");
   if (subject == head.subject.name) co_return fail(Code::kConflict, "you cannot disable yourself");
   KR_CO_CHECK(co_await context.metadata.settings().put(row, ""));
-  if (context.metadata.knows(metadata::kLoginsEnded.since) && context.service.deps.gate->has_issuer(subject)) {
+  if (context.service.deps.gate->has_issuer(subject)) {
     KR_CO_CHECK(co_await await_nodes(context, row));  // so that no node gives a later login
     KR_CO_CHECK(
         co_await context.metadata.settings().put(metadata::kLoginsEnded.of(subject), context.metadata.here().time_ms));

@@ -33,16 +33,13 @@ bool CachedRepositories::has_private() const {
 
 net::Task<> CachedRepositories::record(Repository repository, CachedFrom record) {
   const auto known = find(repository.str());
-  if ((known && known->upstream == record.upstream && known->is_private == record.is_private) ||
-      !metadata_.knows(kCachedFrom.since))
-    co_return Result<>();
+  if (known && known->upstream == record.upstream && known->is_private == record.is_private) co_return Result<>();
   KR_CO_CHECK(co_await metadata_.settings().put(kCachedFrom.of(repository.str()), record));
   co_return Result<>();
 }
 
 net::Task<std::optional<Digest>> CachedRepositories::any_manifest(Repository repository) const {
   const metadata::state::SeekManifest query{{repository, Digest()}};
-  if (!metadata_.supports(query.kWire)) co_return std::nullopt;
   KR_CO_TRY(const auto found,
             co_await ask(metadata_, metadata_.shards().of(repository), query, metadata::Read::kLocal));
   if (found.manifests.empty()) co_return std::nullopt;

@@ -22,7 +22,7 @@ class CachedRepositories {
   std::map<std::string, CachedFrom, std::less<>> all() const;
   bool has_private() const;
 
-  /// Writes nothing if the repository has that record, or before cluster version 6.
+  /// Writes nothing if the repository has that record.
   net::Task<> record(Repository repository, CachedFrom record);
   /// One of the repository's manifests, for checking a pull secret.
   net::Task<std::optional<Digest>> any_manifest(Repository repository) const;

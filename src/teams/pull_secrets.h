@@ -27,7 +27,7 @@ class PullSecrets {
       access::SecretReview
           request);  /// Why nobody may read a repository whose upstream can no longer be asked; empty for all others.
   std::string why_closed(const Repository& repository) const;
-  /// Gives a record to a repository that an earlier release has cached.
+  /// Gives a record to a cached repository that has none.
   net::Task<> record_if_missing(Repository repository);
   /// Another node may have learned that the repository has become private.
   void note_record(const CachedFrom& record);

@@ -8,7 +8,6 @@ namespace kraken::teams {
 namespace {
 
 constexpr Duration kFreshFor = std::chrono::seconds(2);
-constexpr int kIdleFactor = 20;  // a slow measurement is repeated less often
 /// The other nodes are asked for their open uploads once this node's hold this part of the quota.
 constexpr std::uint64_t kOpenFraction = 16;
 
@@ -138,7 +137,6 @@ net::Task<> Quotas::measure(QuotaPtr quota, metadata::Read read) {
   std::unique_lock lock(mutex_);
   const Quota before = *quota;
   lock.unlock();
-  const MonotonicTime began = system_clock().monotonic();
   const std::string& pattern = before.bytes.pattern;
   // In this order, a manifest that commits in between is counted twice rather than not at all.
   const auto garbage = co_await garbage_in(metadata_, pattern, read);
@@ -150,11 +148,8 @@ net::Task<> Quotas::measure(QuotaPtr quota, metadata::Read read) {
 
   lock.lock();
   TeamBytes& team = quota->bytes;
-  if (const MonotonicTime now = system_clock().monotonic();
-      repositories || repositories.error().code != Code::kCancelled)
-    quota->fresh_until = now + (metadata_.supports(metadata::state::ListGarbage::kWire)
-                                    ? kFreshFor
-                                    : std::max(kFreshFor, kIdleFactor * (now - began)));
+  if (repositories || repositories.error().code != Code::kCancelled)
+    quota->fresh_until = system_clock().monotonic() + kFreshFor;
   team.open_elsewhere = 0;
   for (const Usage& one : uploads.value_or(std::vector<Usage>()))
     if (parsed.matches(std::string_view(one.name))) team.open_elsewhere += one.upload_bytes;
@@ -170,7 +165,6 @@ net::Task<> Quotas::measure(QuotaPtr quota, metadata::Read read) {
 }
 
 net::Task<metadata::state::SharesAnswer> Quotas::allowance_of(Repository repository) {
-  if (!metadata_.supports(metadata::state::GetShares::kWire)) co_return metadata::state::SharesAnswer();
   const metadata::ShardId shard = metadata_.shards().of(repository);
   co_return co_await ask(metadata_, shard, metadata::state::GetShares{std::move(repository)},
                          metadata::Read::kLinearizable);
@@ -216,22 +210,20 @@ net::Task<Quotas::Admitted> Quotas::admit(metadata::Addition addition) {
   using enum metadata::state::Admission;
   if (addition.bytes == 0) co_return Admitted();
   const std::vector<QuotaPtr> quotas = matching(addition.repository.str());
-  const bool has_allowance = metadata_.supports(metadata::state::GetShares::kWire);
-  const auto recorded = [&](auto how) { return has_allowance ? how : kUnrecorded; };
   const Check is_within = [](const TeamBytes& team) { return check_stored(team); };
   std::ignore = co_await check(quotas, is_within);
   if (auto reservation = reserve(quotas, addition.bytes, is_within))
-    co_return Admitted{recorded(addition.is_part ? kPart : kWithin), std::move(reservation)};
+    co_return Admitted{addition.is_part ? kPart : kWithin, std::move(reservation)};
 
   KR_CO_TRY(const auto allowance, co_await allowance_of(addition.repository));
   const Check completes = [&](const TeamBytes& team) { return check_stored(team, allowance.open_bytes); };
   if (auto reservation = reserve(quotas, addition.bytes, completes))
-    co_return Admitted{recorded(addition.is_part ? kPart : kUnrecorded), std::move(reservation)};
+    co_return Admitted{addition.is_part ? kPart : kUnrecorded, std::move(reservation)};
 
-  const bool is_exempt = has_allowance && (addition.is_attachment || (addition.is_index && allowance.open_bytes > 0)) &&
+  const bool is_exempt = (addition.is_attachment || (addition.is_index && allowance.open_bytes > 0)) &&
                          allowance.excess_bytes + addition.bytes <= kExcessBytesMax;
   if (!is_exempt) KR_CO_CHECK(check_now(quotas, completes));
-  co_return Admitted{recorded(kExcess), reserve(quotas, addition.bytes, [](const TeamBytes&) { return Result<>(); })};
+  co_return Admitted{kExcess, reserve(quotas, addition.bytes, [](const TeamBytes&) { return Result<>(); })};
 }
 
 std::shared_ptr<blobs::UploadMeter> Quotas::meter(UploadId id, const Repository& repository, std::string subject) {

@@ -44,7 +44,6 @@ Result<tasks::StoredRetention> rule_of(const RequestHead& head, const api::Teams
 net::Task<Applied> set_retention(Context& context, const RequestHead& head, api::Teams::Retention request) {
   KR_CO_CHECK(RepositoryPattern::parse(request.repositories));
   KR_CO_CHECK(http::check_admin(head, request.repositories));
-  KR_CO_CHECK(context.metadata.require_version(kRetentionRules.since, "storing a retention rule"));
   const auto row = kRetentionRules.of(request.repositories);
   if (head.method == http::Method::kDelete)
     co_return co_await remove_row(context, row, request.repositories + " had no stored retention rule");

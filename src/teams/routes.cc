@@ -33,8 +33,7 @@ net::Task<Applied> remove_row(Context& context, std::string name, std::string wa
 }
 
 void add_routes(http::Router& router, Context& context) {
-  const Binder serve(router, context,
-                     [&context] { return context.metadata.require_version(kClusterVersion, "this command"); });
+  const Binder serve(router, context);
   add_account_routes(serve);
   add_block_routes(serve);
   add_usage_routes(serve);

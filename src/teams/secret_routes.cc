@@ -27,7 +27,6 @@ net::Task<NameList> list_lent_secrets(Context& context, const http::RequestHead&
 }
 
 net::Task<Applied> open_cached(Context& context, api::Teams::Quota request) {
-  KR_CO_CHECK(context.metadata.require_version(metadata::kCachedFrom.since, "opening a cached repository"));
   KR_CO_TRY(const auto pattern, RepositoryPattern::parse(request.repositories));
   auto records = context.service.cached.all();
   KR_CO_TRY(const auto stored,

@@ -26,10 +26,7 @@ std::optional<WallTime> logins_end(const metadata::Setting& row) {
 
 Service::Service(Deps dependencies, const kv::View& store) : deps(dependencies) {
   deps.metadata.set_quotas(&quotas);
-  if (deps.gate != nullptr) {
-    deps.gate->needs_pull_secret = std::bind_front(&PullSecrets::is_private, &pull_secrets);
-    deps.gate->accepts_logins = [this] { return deps.metadata.knows(metadata::kLoginsEnded.since); };
-  }
+  if (deps.gate != nullptr) deps.gate->needs_pull_secret = std::bind_front(&PullSecrets::is_private, &pull_secrets);
   if (deps.backends != nullptr)
     deps.backends->on_upstream_request = [this](const std::string& repository) {
       activity.add({.name = repository, .upstream_requests = 1});
@@ -209,7 +206,7 @@ net::Task<> Service::keep_up() {
     KR_CO_CHECK(co_await net::sleep_for(5s));
     Result<> done = co_await tidy();
     const MonotonicTime began = system_clock().monotonic();
-    if (done && began >= measure_at && deps.metadata.knows(kClusterVersion)) {
+    if (done && began >= measure_at) {
       done = co_await measure();
       const MonotonicTime ended = system_clock().monotonic();
       measure_at = ended + std::min<Duration>(kIdleFactor * (ended - began), 1min);

@@ -10,8 +10,6 @@
 
 namespace kraken::teams {
 
-inline constexpr std::uint32_t kClusterVersion = 5;
-
 class Service {
  public:
   /// All outlive it.

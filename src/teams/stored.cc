@@ -39,23 +39,6 @@ net::Task<> add_garbage(metadata::Client& metadata, metadata::ShardId shard, sta
   }
 }
 
-net::Task<> scan_garbage(metadata::Client& metadata, metadata::ShardId shard, MonotonicTime deadline,
-                         const RepositoryPattern& pattern, Garbage& garbage) {
-  for (state::ListUnneeded query;;) {
-    KR_CO_TRY(const auto page, co_await metadata.list_unneeded(shard, query));
-    for (const state::UnneededBlob& blob : page.blobs) {
-      garbage.is_complete = system_clock().monotonic() < deadline;
-      if (!garbage.is_complete) co_return Result<>();
-      KR_CO_TRY(const auto members,
-                co_await ask(metadata, shard, state::GetMembers{blob.digest}, metadata::Read::kLocal));
-      for (const Repository& repository : members.repositories)
-        if (pattern.matches(repository)) garbage.bytes[repository.str()] += blob.size;
-    }
-    if (!page.last) co_return Result<>();
-    query.after = page.last;
-  }
-}
-
 net::Task<> on_each_shard(const metadata::Shards& shards, std::function<net::Task<>(metadata::ShardId)> work) {
   std::vector<net::Task<>> tasks;
   for (std::uint32_t i = 0; i < shards.count(); ++i) tasks.push_back(work(shards.at(i)));
@@ -77,10 +60,8 @@ net::Task<std::vector<Usage>> stored_in(metadata::Client& metadata, std::string 
 
 net::Task<Garbage> garbage_in(metadata::Client& metadata, std::string pattern, metadata::Read read) {
   KR_CO_TRY(const auto parsed, RepositoryPattern::parse(pattern));
-  const MonotonicTime deadline = system_clock().monotonic() + std::chrono::seconds(5);
   Garbage garbage;
   KR_CO_CHECK(co_await on_each_shard(metadata.shards(), [&](metadata::ShardId shard) {
-    if (!metadata.supports(state::ListGarbage::kWire)) return scan_garbage(metadata, shard, deadline, parsed, garbage);
     return add_garbage(metadata, shard, {pattern.substr(0, pattern.find('*'))}, read, parsed, garbage);
   }));
   co_return garbage;

@@ -12,9 +12,8 @@ net::Task<std::vector<Usage>> stored_in(metadata::Client& metadata, std::string 
 struct Garbage {
   std::map<std::string, std::uint64_t> bytes;  // by repository
   std::uint64_t blobs = 0;
-  bool is_complete = true;
 };
-/// The matching repositories' unreferenced blobs. Before cluster version 6 it scans them, for a few seconds at most.
+/// The matching repositories' unreferenced blobs.
 net::Task<Garbage> garbage_in(metadata::Client& metadata, std::string pattern, metadata::Read read);
 
 }  // namespace kraken::teams

@@ -39,7 +39,6 @@ net::Task<UsageReport> UsageReporter::own_traffic() {
 
 net::Task<> UsageReporter::survey(Usage& repository, MonotonicTime deadline) {
   metadata::Client& metadata = service_.deps.metadata;
-  if (!metadata.supports(metadata::state::GetShares::kWire)) co_return Result<>();
   KR_CO_TRY(const Repository name, Repository::parse(repository.name));
   const WallTime began = system_clock().wall();
   if (const auto known = untagged_.find(repository.name, began)) {
@@ -62,8 +61,6 @@ net::Task<std::vector<Usage>> UsageReporter::gather(std::string pattern, Names& 
   KR_CO_TRY(const Garbage unreferenced,
             co_await garbage_in(service_.deps.metadata, pattern, metadata::Read::kLinearizable));
   for (const auto& [name, bytes] : unreferenced.bytes) rows.push_back({.name = name, .unreferenced_bytes = bytes});
-  if (!unreferenced.is_complete)
-    incomplete.emplace_back("there are more unreferenced bytes than could be counted in time; see `kraken gc status`");
   KR_CO_TRY(auto nodes, co_await admin::ask_nodes(cluster_, api::kTeams.node_traffic(), own_traffic()));
   for (UsageReport& node : nodes.values) std::ranges::move(node.repositories, std::back_inserter(rows));
   for (const auto& [label, error] : nodes.errors)

@@ -201,8 +201,6 @@ Result<> check_owns_group(const RightsDeps& deps, const RequestHead& head, const
 net::Task<Saved> change_group(bool enters, Shared deps, const RequestHead& head, Permissions::Member request) {
   KR_CO_TRY(std::string setting, Directory::member(request.name, request.who));
   KR_CO_CHECK(check_owns_group(*deps, head, request.name));
-  if (request.who.starts_with(access::kRobotPrefix) || request.name.contains('/'))
-    KR_CO_CHECK(deps->metadata->require_version(6, "a robot in a group, or a group name with a slash"));
   KR_CO_TRY(const Directory::Settings before, co_await settings_of(deps));
   KR_CO_CHECK(co_await put(deps, setting, enters ? std::optional(std::string()) : std::nullopt));
   KR_CO_TRY(Saved answer, co_await behind(deps));
@@ -263,13 +261,9 @@ net::Task<Saved> grant(Shared deps, const RequestHead& head, Permissions::Rule r
   const bool is_robot = request.to.starts_with(access::kRobotPrefix);
   if (is_robot && std::ranges::count(rule.may, "admin") > 0)
     co_return fail(Code::kInvalidArgument, "a robot cannot have admin, with which it could renew its token");
-  if (is_robot || std::ranges::count(rule.may, "preheat") > 0)
-    KR_CO_CHECK(deps->metadata->require_version(6, "granting to a robot, or granting preheat"));
-  if (std::ranges::count(rule.may, "admin") > 0 && rule.repositories.front() != "**") {
-    if (!access::is_delegable(rule.repositories.front()))
-      co_return fail(Code::kInvalidArgument, "grant admin on 'PREFIX/**' or on '**'");
-    KR_CO_CHECK(deps->metadata->require_version(5, "granting admin on a pattern"));
-  }
+  if (std::ranges::count(rule.may, "admin") > 0 && rule.repositories.front() != "**" &&
+      !access::is_delegable(rule.repositories.front()))
+    co_return fail(Code::kInvalidArgument, "grant admin on 'PREFIX/**' or on '**'");
   KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
   const Directory directory = Directory::of(settings);
   if (!directory.has_only_rules()) KR_CO_CHECK(co_await keep_defaults(deps, implied_rules(*deps, directory)));

@@ -38,9 +38,7 @@ struct CacheRoutes {
 }  // namespace
 
 void add_cache_routes(http::Router& router, metadata::Client& metadata, const tasks::CacheExpiry& expiry) {
-  const api::Binder serve(router, CacheRoutes{metadata, expiry}, [&metadata] {
-    return metadata.require_version(metadata::state::ForgetCached::kWire.since, "cache expiry");
-  });
+  const api::Binder serve(router, CacheRoutes{metadata, expiry});
   serve(api::kCache.status, &CacheRoutes::show);
   serve(api::kCache.drop, &CacheRoutes::drop);
   serve(api::kCache.pin, &CacheRoutes::pin);

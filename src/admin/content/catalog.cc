@@ -121,7 +121,6 @@ net::Task<api::TagList> list_newest_tags(Client& client, Repository repository, 
 
 /// Without the platforms of an index and the attachments of an image, which appear with those.
 net::Task<api::UntaggedList> list_untagged(Client& client, Search search) {
-  KR_CO_CHECK(client.require_version(2, "listing untagged images"));
   KR_CO_TRY(const Repository repository, Repository::parse(search.name));
   KR_CO_CHECK(limit_of(search));
   KR_CO_TRY(const Digest from, search.after.empty() ? Result<Digest>(Digest()) : Digest::parse(search.after));
@@ -145,7 +144,6 @@ net::Task<api::UntaggedList> list_untagged(Client& client, Search search) {
 
 net::Task<api::RepositorySize> get_size(const std::shared_ptr<tasks::RepositorySizes>& sizes, Client& client,
                                         api::ByName request) {
-  KR_CO_CHECK(client.require_version(2, "measuring a repository"));
   KR_CO_TRY(const Repository repository, Repository::parse(request.name));
   KR_CO_TRY(const auto usage, co_await tasks::usage_of(client, repository));
   tasks::RepositorySize size{.bytes = usage ? usage->bytes : 0};

@@ -93,10 +93,7 @@ net::Task<api::Undeleted> undelete(const Deps& deps, const http::RequestHead& he
 
 void add_repository_routes(http::Router& router, jobs::Runner& runner, metadata::Client& metadata,
                            metadata::ManifestReader read, tasks::PushLoad push_load) {
-  const api::Binder serve(router, Deps{runner, metadata, read, push_load}, [&metadata]() -> Result<> {
-    if (metadata.collects()) return {};
-    return fail(Code::kUnsupported, "this operation requires cluster version 2; run `kraken rollout finish`");
-  });
+  const api::Binder serve(router, Deps{runner, metadata, read, push_load});
   serve(api::kRepositories.show, show);
   serve(api::kRepositories.remove, remove);
   serve(api::kRepositories.deleted, show_deleted);

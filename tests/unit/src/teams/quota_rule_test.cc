@@ -12,7 +12,7 @@ namespace {
 TEST(QuotaRule, RefusesAnUploadOnEveryApi) {
   net::Loop loop;
   metadata::test::FakePort port{metadata::Shards::make(2).value()};
-  metadata::Client client{port, port.shards(), port.blocks, {.random = {}, .version = [] { return 5U; }}};
+  metadata::Client client{port, port.shards(), port.blocks, {.random = {}}};
   Activity activity;
   Quotas quotas(client, activity);
   quotas.set({{"full/**", 0}, {"roomy/**", 1000}});

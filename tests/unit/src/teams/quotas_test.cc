@@ -15,10 +15,7 @@ namespace state = metadata::state;
 /// Every blob counts as one byte, so an image adds three and an index one.
 class QuotasTest : public metadata::test::Manifests {
  protected:
-  QuotasTest() {
-    version_ = 6;
-    client_.set_quotas(&quotas_);
-  }
+  QuotasTest() { client_.set_quotas(&quotas_); }
   void limit(std::uint64_t bytes) { quotas_.set({{"team/**", bytes}}); }
   bool push_image(const std::string& seed, std::vector<TagName> tags = {}) {
     push_image_blobs(seed);
