@@ -58,13 +58,12 @@ Result<admin::ClusterStatus> AdminSession::status() {
     response = text(api::kStatus.cluster());
   }
   timeout = usual;
-  if (!response && response.error().code == Code::kUnsupported)  // every release has this route
+  if (!response && response.error().code == Code::kUnsupported)  // every node has this route
     return std::unexpected(client::not_a_node(Code::kNotFound));
   KR_TRY(status_text_, std::move(response));
   KR_TRY(auto whole, parse<admin::ClusterStatus>(status_text_));
   node_hosts_.clear();
   for (const admin::NodeStatus& one : whole.nodes) node_hosts_.push_back(one.host);
-  if (!whole.health) whole.problems = admin::problems_of(whole);
   return whole;
 }
 

@@ -96,7 +96,7 @@ void add_nodes_of(const config::NodeConfig& node, Asked asked, const config::Hos
   const auto members = config::members(node);
   const auto own = config::own_label(node, identity);
   if (!members) return;
-  // As the others know it: a node of an older version listens there alone.
+  // This host's node comes before the others, also under the address that they know it by.
   for (const config::Member& member : *members) {
     if (own && member.label == *own) places.add_node(member.host);
   }

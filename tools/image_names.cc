@@ -25,7 +25,7 @@ void translate_image_names(CLI::App& command) {
     const AdminSession cluster(host->count() > 0 ? host->results().back() : "");
     for (std::string& name : names) {
       if (!begins_with_host(name)) continue;
-      // After an error, the command meets it too, or the node is of a release that knows only stored names.
+      // After an error, the command meets it too.
       if (const auto stored = cluster.call(api::kCatalog.stored_name({name}))) name = stored->name;
     }
     option->clear();

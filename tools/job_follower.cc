@@ -94,7 +94,7 @@ Result<> follow_job(const AdminSession& cluster, const api::Call<api::JobOutput>
   const Interrupt interrupt;
   JobStream stream{end, each};
   const auto take = std::bind_front(&JobStream::take, &stream);
-  // Earlier releases send nothing while there is no output.
+  // The request that starts the job cannot be repeated, so it gets more time.
   api::Request first = start;
   first.set("job", id);
   auto reply = cluster.caller().fetch(request(first, 5min), take);

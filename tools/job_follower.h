@@ -9,7 +9,7 @@
 namespace kraken::tools {
 
 /// Passes each JSON line to `each`, up to the one with the key `end`. Reconnects for a minute
-/// after a lost connection, except to a node of 0.3.0 or earlier. Ctrl-C cancels the job.
+/// after a lost connection. Ctrl-C cancels the job.
 Result<> follow_job(const AdminSession& cluster, const api::Call<api::JobOutput>& start, const std::string& end,
                     const std::function<void(const nlohmann::ordered_json&)>& each);
 

@@ -130,11 +130,7 @@ bool Issuers::is_theirs(std::string_view text) const {
 
 bool Issuers::vouches_for(const Token& token) const {
   const std::scoped_lock lock(mutex_);
-  return std::ranges::any_of(issuers_, [&](const auto& one) {
-    // Nodes of earlier releases do not record the fingerprint.
-    return token.issuer.empty() ? token.subject.starts_with(subject_prefix(one->said))
-                                : token.issuer == one->fingerprint;
-  });
+  return std::ranges::any_of(issuers_, [&](const auto& one) { return token.issuer == one->fingerprint; });
 }
 
 Issuers::Desk Issuers::desk() const {

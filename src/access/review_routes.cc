@@ -55,7 +55,7 @@ class TrustRoutes {
     KR_CO_TRY(const std::string known, co_await exchange.read_all(64));
     const auto list = current();
     std::string_view body = list->text();
-    if (body.size() > kWholeBytesMax && exchange.request().query("changes")) body = TrustList::kAskForChanges;
+    if (body.size() > kWholeBytesMax) body = TrustList::kAskForChanges;
     co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}},
                                       std::string(known == list->version() ? "" : body));
   }

@@ -12,10 +12,7 @@ struct SecretReview {
   std::string object{};  // see upstream_object
   std::string secret{};  // the Authorization header
   bool names_upstream = false;
-  bool names_other_registry = false;  // the opposite, for nodes of 0.5.0
-  void fields(this auto& s, auto each) {
-    KR_REQUIRED(repository, object) KR_SPARSE(secret, names_upstream, names_other_registry)
-  }
+  void fields(this auto& s, auto each) { KR_REQUIRED(repository, object) KR_SPARSE(secret, names_upstream) }
 };
 
 struct SecretVerdict {

@@ -10,7 +10,7 @@ class TrustList {
  public:
   static constexpr std::size_t kBuckets = 512;
   static constexpr std::size_t kChecksumBytes = 8;
-  /// The response to POST /access/trust?changes=true in place of a large list.
+  /// The response to POST /access/trust in place of a large list.
   static constexpr std::string_view kAskForChanges = R"({"changed":true})";
 
   explicit TrustList(TrustUpdate all = {});

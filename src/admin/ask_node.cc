@@ -39,7 +39,7 @@ net::Task<std::string> fetch_from_node(http::Client& client, ring::Addresses add
 
 net::Task<std::string> fetch_from_agent(http::Client& client, AgentSeen agent, api::Request call,
                                         std::size_t bytes_max) {
-  if (agent.port == 0) co_return fail(Code::kUnsupported, "the agent is too old to report its transfers; upgrade it");
+  if (agent.port == 0) co_return fail(Code::kUnsupported, "the agent has not reported the port of its API");
   http::ClientRequest request;
   request.host = agent.address;
   request.port = agent.port;

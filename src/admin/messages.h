@@ -71,8 +71,8 @@ struct SwarmLook {
 };
 
 struct RightsState {
-  std::string state{};       // missing where a node confirms a policy
-  bool revocations = false;  // whether the node enforces them
+  std::string state{};      // missing where a node confirms a policy
+  bool revocations = true;  // without it, a node of 0.6.0 counts a revocation as unconfirmed
   void fields(this auto& s, auto each) { KR_ADDED(state) KR_SPARSE(revocations) }
 };
 
@@ -100,11 +100,11 @@ struct NodeRepairProgress : RepairWork {
   std::uint64_t next = 0;
   std::vector<RepairEvent> events{};
   std::set<std::uint64_t> led{}, pending{};
-  std::optional<RingStatus> ring{};
+  RingStatus ring{};
   bool checks_files = false;
   std::uint64_t checked_records = 0;
   void fields(this auto& s, auto each) {
-    KR_REQUIRED(label, next, events, led, pending) KR_SPARSE(ring, checks_files, checked_records) s.work_fields(each);
+    KR_REQUIRED(label, next, events, led, pending, ring) KR_SPARSE(checks_files, checked_records) s.work_fields(each);
   }
 };
 

@@ -52,8 +52,7 @@ net::Task<> Preheater::poll_loop() {
 }
 
 net::Task<Duration> Preheater::poll() {
-  preheat::Report report{
-      .name = name_, .address = address_, .jobs = {}, .supports_include = true, .supports_unpack = true};
+  preheat::Report report{.name = name_, .address = address_, .jobs = {}};
   for (const auto& job : jobs_) {
     preheat::Progress& progress = report.jobs[job->assignment.id] = job->progress;
     if (!job->downloading) continue;

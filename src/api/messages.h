@@ -158,8 +158,7 @@ struct Explanation {
 struct Saved {
   Names behind{};  // nodes that have not confirmed it within five seconds
   std::string warning{};
-  Names remains{};  // from earlier releases: what still grants the access that was to be removed
-  void fields(this auto& s, auto each) { KR_REQUIRED(behind) KR_SPARSE(warning, remains) }
+  void fields(this auto& s, auto each) { KR_REQUIRED(behind) KR_SPARSE(warning) }
 };
 
 struct Revocations {

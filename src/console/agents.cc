@@ -22,7 +22,7 @@ nlohmann::ordered_json row_of(const admin::AgentSeen& agent, const std::string& 
                              {"node", node},
                              {"problem", agent.problem},
                              {"heard_seconds", heard}};
-  if (!agent.health || agent.health->version.empty()) return row;
+  if (!agent.health) return row;
   row.update({{"version", agent.health->version},
               {"zone", agent.health->zone},
               {"cache_bytes", agent.health->cache_bytes.value_or(0)}});

@@ -104,7 +104,7 @@ class Node {
     if (const admin::DiskStatus& disk = disks_[store]; disk.free_bytes && disk.total_bytes) {
       room.space = file::DiskSpace{.total_bytes = *disk.total_bytes, .available_bytes = *disk.free_bytes};
       // It begins again a little above where it stopped.
-      if (disk.full == true) room.needed = needed + needed / 8;
+      if (disk.full) room.needed = needed + needed / 8;
     }
     check_room(room, findings_);
   }

@@ -113,8 +113,7 @@ Summary Coordinator::summarize(const Job& job, const Run& run) {
       const auto found = run.agents.find(agent);
       const Sighting seen = found != run.agents.end() ? found->second : Sighting{{}, run.began};
       const bool is_silent = now - seen.at > kSilenceMax || (found == run.agents.end() && !timeout.empty());
-      tally.add(agent, seen.progress,
-                is_silent ? "no report; the agent is down, unknown or of an older release" : timeout);
+      tally.add(agent, seen.progress, is_silent ? "no report; the agent is down or unknown" : timeout);
     }
   } else {
     summary.total_bytes += job.agent_count * summary.node_bytes;

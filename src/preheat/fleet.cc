@@ -156,11 +156,7 @@ Work Fleet::exchange(Report report, const http::RequestHead& head) {
     const std::string& target = job.agents->contains(long_name) ? long_name : report.name;
     if (!job.agents->contains(target)) continue;
     Progress progress = std::move(report.jobs[job.id]);
-    if (!job.include.empty() && !report.supports_include) {
-      progress = {.finished = true, .error = "the agent does not support --include; upgrade it"};
-    } else if (job.unpack && !report.supports_unpack) {
-      progress = {.finished = true, .error = "the agent does not support --unpack; upgrade it"};
-    } else if (!head.permits || head.permits(http::Verb::kPull, job.repository)) {
+    if (!head.permits || head.permits(http::Verb::kPull, job.repository)) {
       work.jobs.push_back(
           {job.id, job.repository, job.digest, job.platform, job.summary.on_nodes, job.include, job.unpack});
     } else {

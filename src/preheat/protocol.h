@@ -26,8 +26,9 @@ struct Report {
   std::string name;
   std::string address;
   std::map<std::string, Progress> jobs;  // by id
-  bool supports_include = false;
-  bool supports_unpack = false;
+  // A node of 0.6.0 gives no job with these options to an agent that does not send them.
+  bool supports_include = true;
+  bool supports_unpack = true;
 };
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Report, name, address, jobs, supports_include, supports_unpack)
 

@@ -118,8 +118,7 @@ net::Task<> PullSecrets::check_public(Repository repository, std::string object)
   if (verdict.status > 403)
     co_return fail(verdict.status == 404 ? Code::kNotFound : Code::kUnavailable, "{}", verdict.message);
   co_return std::unexpected(Error{
-      Code::kDenied,
-      repository.str() + " is private at its upstream; pull it with a pull secret, through an agent of 0.5.0 or later",
+      Code::kDenied, repository.str() + " is private at its upstream; pull it with a pull secret, through an agent",
       Refused::kObject});
 }
 

@@ -13,10 +13,8 @@ std::string json_list(const std::string& message, const char* key) {
 int change_rights(const std::string& host, api::Call<api::Saved> change, const std::string& done) {
   const auto saved = AdminSession(host).call(std::move(change));
   if (!saved) return report(saved.error());
-  const auto& [behind, warning, remains] = *saved;
+  const auto& [behind, warning] = *saved;
   if (!warning.empty()) fmt::print(stderr, "kraken: warning: {}\n", warning);
-  if (!remains.empty())
-    return report(Error{Code::kConflict, fmt::format("the change is saved, but {}", fmt::join(remains, "\n"))});
   if (behind.empty()) {
     fmt::print("{}\n", with_pod_names(done));
     return kExitOk;

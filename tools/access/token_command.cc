@@ -20,8 +20,6 @@ using TokenRoute = api::Typed<api::Teams::Robot, teams::Applied>;
 Result<int> change_token(const std::shared_ptr<TokenArguments>& arguments, const TokenRoute& route,
                          const AdminSession& cluster) {
   const auto& [name, may, ttl, overlap, on] = *arguments;
-  for (const std::string& period : {ttl, overlap})  // older nodes take a bare number for nanoseconds
-    if (!period.empty()) KR_CHECK(config::parse_period(period));
   KR_TRY(const auto applied, cluster.call(route({name, may, fmt::to_string(fmt::join(on, ",")), ttl, overlap})));
   if (!applied.expires) return print_removed(cluster, "token", applied, "Removed token " + name + "\n");
   fmt::print(stderr, "Log in as {} with this password until {}. It is not shown again.\n", name,

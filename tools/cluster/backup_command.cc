@@ -86,9 +86,6 @@ Result<std::vector<std::string>> follow_operation(const std::string& host, const
   KR_TRY(const std::string text, backup_result_text(operation, line, outcome.dry_run));
   if (output == Output::kTable) fmt::print("{}", text);
   flush_output();
-  if (const auto resumed = parse_message<backup::ResumeResult>(line);
-      resumed && resumed->was_paused && resumed->rehearsal && !outcome.dry_run)
-    return fail(Code::kConflict, "nothing has resumed");  // 0.4.0 calls that a success
   return outcome.problems;
 }
 

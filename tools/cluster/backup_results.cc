@@ -96,15 +96,12 @@ std::string text(const backup::RepairResult& result, bool is_plan) {
 
 std::string text(const backup::ScrubResult& result, bool is_plan) {
   if (is_plan) return "Would start a scrub on every node.\n";
-  if (!result.finished)
-    return "Every node is hashing its blobs. `kraken status -o json` shows the progress under `hashing`.\n";
   return fmt::format("Hashed {} on {}, and replaced {}.\n", count(result.files, "file"), count(result.nodes, "node"),
                      count(result.corrupt_copies, "corrupt file"));
 }
 
 std::string text(const backup::CancelResult& result, bool /*is_plan*/) {
-  if (result.stopped) return fmt::format("Stopped `{}` on {}.\n", result.operation, result.node);
-  return fmt::format("Asked {} to stop `{}`.\n", result.node, result.operation);
+  return fmt::format("Stopped `{}` on {}.\n", result.operation, result.node);
 }
 
 template <class T>

@@ -48,13 +48,12 @@ Result<Explained> from_node(const std::string& host) {
   const AdminSession cluster(host);
   KR_TRY(const auto status, cluster.node_status());
   const Target& node = cluster.node;
-  if (!status.hashring) return fail(Code::kUnsupported, "the node at {}:{} is too old to report its hashring settings; pass its configuration with --config", node.host, node.port);
   std::vector<ring::Member> nodes;
   for (const admin::RingMember& one : status.ring.nodes) {
     if (one.is_active()) nodes.push_back({one.host, one.label, one.weight});
   }
   if (nodes.empty()) return fail(Code::kUnavailable, "the node at {}:{} has no ring yet: its cluster has not formed", node.host, node.port);
-  Explained out{.ring = {}, .hash = status.hashring->hash, .max_replica = status.hashring->max_replica};
+  Explained out{.ring = {}, .hash = status.hashring.hash, .max_replica = status.hashring.max_replica};
   KR_TRY(out.ring, ring::Ring::make(std::move(nodes), hash_of(out.hash)));
   return out;
 }

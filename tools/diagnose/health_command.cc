@@ -44,20 +44,9 @@ Result<HealthReport> local_health(bool agent_only) {
   return HealthReport{true, ready};
 }
 
-/// A node of an older release can only say which nodes are ready.
-Result<admin::Checks> check_nodes(AdminSession& cluster) {
-  auto checked = cluster.call(api::kStatus.check());
-  if (checked || checked.error().code != Code::kUnsupported) return checked;
-  KR_TRY(const auto status, cluster.status());
-  admin::Checks checks;
-  for (const admin::NodeStatus& node : status.nodes)
-    if (!node.leaves) checks.nodes.push_back({node.label, node.ready, node.up ? node.not_ready : node.error});
-  return checks;
-}
-
 Result<HealthReport> cluster_health(const std::string& host, Output output) {
   AdminSession cluster(host);
-  KR_TRY(const auto checks, check_nodes(cluster));
+  KR_TRY(const auto checks, cluster.call(api::kStatus.check()));
   std::vector<std::vector<std::string>> rows{{"NODE", "OK", "TOOK", "WHY"}};
   bool all_ok = true;
   for (const admin::NodeCheck& node : checks.nodes) {

@@ -120,11 +120,6 @@ std::string state_text(const admin::NodeStatus& node) {
   return !node.takes_no_pushes.empty() ? "no pushes" : "ready";
 }
 
-/// Nodes older than 0.3.0 do not report a commit.
-std::string version_text(const admin::NodeStatus& node) {
-  return node.commit.empty() ? node.version : fmt::format("{} ({})", node.version, node.commit);
-}
-
 void print_nodes(const std::vector<admin::NodeStatus>& nodes) {
   std::vector<std::vector<std::string>> rows{{"NODE", "ADDRESS", "STATE", "UPTIME", "LEADS", "LAG",
                                               "METADATA / FREE", "BLOBS / FREE", "MEMORY", "AGENTS", "VERSION"}};
@@ -137,8 +132,8 @@ void print_nodes(const std::vector<admin::NodeStatus>& nodes) {
     rows.push_back({node.label, node.host, state_text(node), human_duration(node.uptime_s),
                     fmt::format("{} of {}", shards.led, shards.total),
                     fmt::format("{}", shards.lag_entries), disk_text(node, "metadata"), disk_text(node, "blobs"),
-                    bytes_text(node.resident_bytes), fmt::format("{}", node.agents_known.value_or(node.agents_seen)),
-                    version_text(node)});
+                    bytes_text(node.resident_bytes), fmt::format("{}", node.agents_known),
+                    fmt::format("{} ({})", node.version, node.commit)});
   }
   fmt::print("{}\n", format_table(rows));
 }
@@ -153,7 +148,7 @@ void print_agents(const admin::ClusterStatus& status) {
       return (agent.is_overdue() || !agent.problem.empty()) == with_problem;
     });
   std::size_t known = 0;
-  for (const admin::NodeStatus& node : status.nodes) known += node.agents_known.value_or(std::size_t{0});
+  for (const admin::NodeStatus& node : status.nodes) known += node.agents_known;
   known = std::max(known, agents.size());
   std::vector<std::vector<std::string>> rows{{"AGENT", "ADDRESS", "STATE"}};
   for (std::size_t i = 0; i < std::min(agents.size(), kAgentsShown); ++i) {
@@ -204,9 +199,6 @@ void print_first_expiry(const std::vector<admin::NodeStatus>& nodes) {
     fmt::print("TLS:    certificates are valid until {} ({})\n", by_time.begin()->first, by_time.begin()->second);
 }
 
-/// An older node has no "health".
-std::string headline(const admin::ClusterStatus& status) { return status.health ? status.health->text : status.words; }
-
 /// What only support and membership changes need.
 void print_details(const admin::ClusterStatus& status) {
   for (const admin::NodeStatus& node : status.nodes)
@@ -231,14 +223,14 @@ void print_awaited(const std::vector<const admin::NodeStatus*>& awaited) {
 
 void print_table(const admin::ClusterStatus& status, bool verbose) {
   if (const auto awaited = awaited_nodes(status); !awaited.empty() && !verbose) return print_awaited(awaited);
-  if (status.health) fmt::print("{}\n", headline(status));
+  fmt::print("{}\n", status.health.text);
   for (const admin::Problem& problem : status.problems) print_problem(problem);
-  if (const auto& hour = status.last_hour)
-    fmt::print(
-        "Last hour: agents served {} requests, failed {} and passed on {}; {} came from peers, {} from nodes, {} from "
-        "backends\n",
-        hour->served, hour->failed, hour->passed_on, bytes_text(hour->peer_bytes), bytes_text(hour->node_bytes),
-        bytes_text(hour->upstream_bytes));
+  const PullTotals& hour = status.last_hour;
+  fmt::print(
+      "Last hour: agents served {} requests, failed {} and passed on {}; {} came from peers, {} from nodes, {} from "
+      "backends\n",
+      hour.served, hour.failed, hour.passed_on, bytes_text(hour.peer_bytes), bytes_text(hour.node_bytes),
+      bytes_text(hour.upstream_bytes));
   fmt::print("\n");
   print_nodes(status.nodes);
   print_agents(status);
@@ -265,7 +257,7 @@ void print_table(const admin::ClusterStatus& status, bool verbose) {
   print_first_expiry(status.nodes);
   for (const std::string& risk : status.zone_risks) fmt::print("Warning: {}\n", risk);
   if (status.next) fmt::print("Next:   {}\n", status.next->words);
-  if (verbose || !status.health) print_details(status);
+  if (verbose) print_details(status);
 }
 
 bool fails_clients(const admin::ClusterStatus& status) {
@@ -276,7 +268,7 @@ bool has_reached(const admin::ClusterStatus& status, const std::string& goal) {
   if (goal == "serving")
     return !status.has_problem("no_leader") && !status.has_problem("no_pushes") &&
            !status.has_problem("pushes_failing");
-  if (goal == "redundant") return status.health && status.health->tolerance > 0 && status.next && status.next->replace;
+  if (goal == "redundant") return status.health.tolerance > 0 && status.next && status.next->replace;
   return goal == "ok" && status.problems.empty();
 }
 
@@ -298,7 +290,7 @@ int watch_status(const Words& words, Output output) {
     const auto status = cluster.status();
     if (!status && exit_code_of(status.error()) != kExitUnavailable && last_headline.empty())
       return report(status.error());
-    const std::string line = status ? headline(*status) : "Unreachable: " + status.error().detail;
+    const std::string line = status ? status->health.text : "Unreachable: " + status.error().detail;
     const std::string gist =
         line.substr(0, line.find(' ')) + line.substr(line.find(": ") + 1);  // without the start time
     if (std::exchange(last_headline, gist) != gist) print_change("health", line);

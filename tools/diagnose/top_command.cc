@@ -49,15 +49,15 @@ constexpr TopColumn kTopColumns[] = {
     {"SYNC", "sync_mean_seconds", nullptr, human_duration},
 };
 
-/// The rates are null for a node that is down, has restarted, or is of an older release.
+/// The rates are null for a node that is down or has restarted.
 json rates_of(const admin::NodeStatus& node, const std::vector<admin::NodeStatus>& earlier_nodes) {
   json row{{"node", node.label}};
   for (const TopColumn& column : kTopColumns) row[column.field] = nullptr;
   if (node.up) row["resident_bytes"] = node.resident_bytes;
   for (const admin::NodeStatus& earlier : earlier_nodes) {
     const double elapsed = node.uptime_s - earlier.uptime_s;
-    if (earlier.label != node.label || !earlier.counters || !node.counters || elapsed <= 0) continue;
-    const auto increase = [&](auto total) { return std::max(0.0, total(*node.counters) - total(*earlier.counters)); };
+    if (earlier.label != node.label || !earlier.up || !node.up || elapsed <= 0) continue;
+    const auto increase = [&](auto total) { return std::max(0.0, total(node.counters) - total(earlier.counters)); };
     for (const TopColumn& column : kTopColumns)
       if (column.counter != nullptr) row[column.field] = increase(column.counter) / elapsed;
     if (const double syncs = increase(total_of<&admin::Counters::syncs>); syncs > 0)
@@ -74,8 +74,7 @@ void print_rates(const json& rates, const admin::ClusterStatus& status) {
     for (const TopColumn& column : kTopColumns)
       rows.back().push_back(node[column.field].is_null() ? "-" : column.format(node[column.field]));
   }
-  fmt::print("{}  {}\n{}", to_rfc3339(system_clock().wall()), status.health ? status.health->text : "",
-             format_table(rows));
+  fmt::print("{}  {}\n{}", to_rfc3339(system_clock().wall()), status.health.text, format_table(rows));
   for (const admin::Problem& problem : status.problems) print_problem(problem);
 }
 

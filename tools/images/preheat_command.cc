@@ -104,10 +104,6 @@ Result<std::vector<std::string>> expand_files(const std::vector<std::string>& ar
 
 Result<int> start(const Arguments& arguments, const AdminSession& session) {
   KR_TRY(const auto agents, expand_files(arguments.agents));
-  // An older node would ignore the patterns and download every file. It also lacks this route.
-  if (!arguments.include.empty())
-    if (const auto probe = session.text(api::kJobs.output({"-"})); !probe && probe.error().code == Code::kUnsupported)
-      return std::unexpected(probe.error());
   std::vector<Job> jobs;
   int refused_code = kExitOk;
   for (const std::string& image : arguments.images) {
@@ -116,9 +112,6 @@ Result<int> start(const Arguments& arguments, const AdminSession& session) {
     auto start = api::kPreheat.start();
     start.body = message_text(request);
     auto job = session.call(std::move(start));
-    if (job && arguments.unpack && !job->unpack)
-      return fail(Code::kUnsupported, "the node runs a release without --unpack, so job {} only downloads; upgrade it",
-                  job->id);
     if (job) {
       jobs.push_back(*std::move(job));
     } else {

@@ -21,18 +21,13 @@ struct Words {
   bool yes = false;
 };
 
-/// Nodes of 0.3.0 and earlier need a request for each step.
 Result<json> remove_all(const AdminSession& cluster, const std::string& name) {
-  json sum{{"manifests", 0}, {"tags", 0}, {"left", 0}};
-  for (bool more = true; more;) {
-    json step;
-    const auto take = [&step](const json& line) { step = line; };
-    KR_CHECK(follow_job(cluster, api::kRepositories.remove({name}), "more", take));
-    for (const char* key : {"manifests", "tags"}) sum[key] = sum.value(key, 0) + step.value(key, 0);
-    sum["left"] = step.value("left", 0);
-    more = step.value("more", false);
-  }
-  return sum;
+  json counts;
+  const auto take = [&counts](const json& line) {
+    for (const char* key : {"manifests", "tags", "left"}) counts[key] = line.value(key, 0);
+  };
+  KR_CHECK(follow_job(cluster, api::kRepositories.remove({name}), "more", take));
+  return counts;
 }
 
 int remove(const Words& words, const AdminSession& cluster) {

@@ -64,13 +64,9 @@ class RowReader {
   }
 
   Result<> read_pages(Parameters& parameters) {
-    const bool needs_current_release = options_.value_hex || !options_.from.empty() || !options_.to.empty();
     do {
       parameters["limit"] = std::to_string(std::min<std::uint64_t>(remaining_, admin::kInspectRowsMax));
       KR_TRY(Json page, source_.get("/inspect", parameters));
-      if (needs_current_release && !page.contains("schema"))
-        return fail(Code::kUnsupported,
-                    "this node is too old for key ranges and hexadecimal values; upgrade it, or use --data");
       more_ = page.value("more", false);
       if (page["rows"].empty()) break;
       for (const Json& row : page["rows"]) each_(row);

@@ -32,7 +32,6 @@ Result<unpack::Task> ask_for_task(Caller& caller, const Target& agent, const unp
                                          .headers = {},
                                          .body = message_text(report),
                                          .timeout = std::chrono::seconds(5)}));
-  if (reply.status == 404) return fail(Code::kUnsupported, "the agent runs a release before 0.6.0; upgrade it");
   if (reply.status != 200) return std::unexpected(error_of(reply, "the agent"));
   return parse_message<unpack::Task>(reply.body);
 }

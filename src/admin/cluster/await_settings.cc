@@ -17,14 +17,14 @@ using namespace std::chrono_literals;
 
 net::Task<RightsState> confirm_here(const StatusDeps& cluster, std::string prefix, std::string state) {
   KR_CO_CHECK(co_await cluster.followed->catch_up(cluster.metadata->settings(), std::move(prefix)));
-  co_return RightsState{std::move(state), true};
+  co_return RightsState{std::move(state)};
 }
 
 }  // namespace
 
-// Released nodes confirm in two ways. For rights they respond at once with a checksum of what they enforce, so they are
+// Nodes confirm in two ways. For rights they respond at once with a checksum of what they enforce, so they are
 // asked again. For a policy they respond, without a checksum, once they have caught up.
-net::Task<Strings> wait_until_applied(const StatusDeps& cluster, std::string prefix, bool revokes) {
+net::Task<Strings> wait_until_applied(const StatusDeps& cluster, std::string prefix) {
   const bool is_rights = prefix.starts_with(metadata::kRightsPrefix);
   std::set<std::string> behind{cluster.self};
   for (const StatusMember& node : cluster.members()) behind.insert(node.label);
@@ -42,8 +42,7 @@ net::Task<Strings> wait_until_applied(const StatusDeps& cluster, std::string pre
     }
     KR_CO_TRY(const auto answers, co_await ask_nodes(cluster, call, confirm_here(cluster, prefix, state), question));
     for (std::size_t i = 0; i < answers.values.size(); ++i)
-      if (answers.values[i].state == state && (answers.values[i].revocations || !revokes))
-        behind.erase(answers.labels[i]);
+      if (answers.values[i].state == state) behind.erase(answers.labels[i]);
     if (behind.empty() || !is_rights || system_clock().monotonic() > end)
       co_return Strings(behind.begin(), behind.end());
     KR_CO_CHECK(co_await net::sleep_for(50ms));

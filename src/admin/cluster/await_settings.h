@@ -8,8 +8,7 @@
 namespace kraken::admin {
 
 /// Returns the nodes that, after a few seconds, do not enforce what the cluster has below `prefix`. It starts with
-/// metadata::kRightsPrefix or kPolicyPrefix. With `revokes`, also those whose release stores revocations of
-/// certificates without enforcing them.
-net::Task<Strings> wait_until_applied(const StatusDeps& cluster, std::string prefix, bool revokes = false);
+/// metadata::kRightsPrefix or kPolicyPrefix.
+net::Task<Strings> wait_until_applied(const StatusDeps& cluster, std::string prefix);
 
 }  // namespace kraken::admin

@@ -107,12 +107,11 @@ net::Task<RepairStart> cluster_begin(Shared deps, bool checks_files) {
 /// What remains although the blobs match the current ring; empty: nothing.
 std::string unfinished_on_nodes(const std::vector<NodeRepairProgress>& nodes) {
   for (const NodeRepairProgress& node : nodes)
-    if (node.ring && !node.ring->waits_for.empty()) return node.ring->waits_for;
+    if (!node.ring.waits_for.empty()) return node.ring.waits_for;
   for (const NodeRepairProgress& node : nodes) {
-    if (!node.ring) continue;
-    if (!node.ring->changes.empty()) return fmt::format("{}: {}", node.label, node.ring->pending_change());
-    if (node.ring->epoch == 0) return fmt::format("{0} is not a member; if it lost its disk, run `kraken repair replace {0}`", node.label);
-    if (!node.ring->settled || node.ring->filling == true) return "shards are still moving";
+    if (!node.ring.changes.empty()) return fmt::format("{}: {}", node.label, node.ring.pending_change());
+    if (node.ring.epoch == 0) return fmt::format("{0} is not a member; if it lost its disk, run `kraken repair replace {0}`", node.label);
+    if (!node.ring.settled || node.ring.filling) return "shards are still moving";
     if (node.checks_files) return node.label + " is checking its files";
   }
   return {};
@@ -144,7 +143,7 @@ net::Task<RepairProgress> cluster_progress(Shared deps, Cursor cursor, std::stri
   for (NodeRepairProgress& node : answers.values) {
     cursor[node.label].event = node.next;
     all.add(node);
-    all.steps += node.checked_records + (node.ring ? node.ring->satisfied + node.ring->here.value_or(0) : 0);
+    all.steps += node.checked_records + node.ring.satisfied + node.ring.here;
     std::ranges::move(node.events, std::back_inserter(all.events));
     led.merge(node.led);
     pending.merge(node.pending);
@@ -167,7 +166,7 @@ net::Task<RepairPlan> cluster_plan(Shared deps, api::Repair::Start of) {
   co_return all;
 }
 
-/// On the runner's loop. Requests for the same blobs share a job. The cursor carries its ID, so that clients of earlier releases wait for it too.
+/// On the runner's loop. Requests for the same blobs share a job. The cursor carries its ID, so that a client which polls waits for the job.
 net::Task<RepairStart> begin_job(Shared deps, jobs::Record record, Duration patience) {
   KR_CO_TRY(RepairStart start, co_await cluster_begin(deps, deps->runner->active(record.kind, record.subject) != nullptr));
   auto run = deps->runner->active(record.kind, record.subject);

@@ -21,7 +21,7 @@ struct NodeScrub {
 
   net::Task<HashingStatus> read(const StatusDeps& cluster) {
     KR_CO_TRY(const auto node, co_await ask_node(*cluster.client, cluster.addresses, label, api::kStatus.node()));
-    if (!node.repair.hashing) co_return fail(Code::kUnsupported, "its release cannot scrub");
+    if (!node.repair.hashing) co_return fail(Code::kProtocol, "its status lacks the progress of the scrub");
     if (std::exchange(uptime_s, node.uptime_s) > node.uptime_s) last = {};  // it resumes, but counts from zero
     heard = system_clock().monotonic();
     co_return *node.repair.hashing;

@@ -27,9 +27,8 @@ net::Task<Directory::Settings> settings_of(Shared deps) {
   return deps->metadata->settings().list(metadata::kRightsPrefix);
 }
 
-net::Task<Saved> behind(Shared deps, bool revokes_certificate = false) {
-  KR_CO_TRY(const Strings nodes,
-            co_await wait_until_applied(*deps->cluster, std::string(metadata::kRightsPrefix), revokes_certificate));
+net::Task<Saved> behind(Shared deps) {
+  KR_CO_TRY(const Strings nodes, co_await wait_until_applied(*deps->cluster, std::string(metadata::kRightsPrefix)));
   co_return Saved{nodes};
 }
 
@@ -119,7 +118,7 @@ net::Task<Saved> revoke_certificate(Shared deps, Permissions::Certificate reques
     co_return fail(Code::kInvalidArgument,
                    "specify a key, or a name of the form client/NAME, agent/NAME or node/LABEL");
   }
-  KR_CO_TRY(Saved answer, co_await behind(deps, true));
+  KR_CO_TRY(Saved answer, co_await behind(deps));
   if (!is_known)
     answer.warning = fmt::format("no {} is registered as {}; check the name with `kraken status`", role, label);
   if (!warning.empty()) answer.warning = warning;
@@ -382,7 +381,7 @@ void add_rights_routes(http::Router& router, RightsDeps deps) {
     return fail(Code::kUnsupported, "authentication is disabled; set `access.enabled: true`");
   });
   serve(api::kPermissions.list, list);
-  serve(api::kPermissions.node_state, [](const Shared& all) { return RightsState{all->gate->shared_state(), true}; });
+  serve(api::kPermissions.node_state, [](const Shared& all) { return RightsState{all->gate->shared_state()}; });
   serve(api::kPermissions.explain, explain);
   serve(api::kPermissions.grant, grant);
   serve(api::kPermissions.revoke, revoke);

@@ -109,14 +109,12 @@ void add_up(RemoteStatus& sum, const RemoteStatus& one) {
 void add_up(ClusterStatus& status, const NodeStatus& node) {
   RepairStatus& repair = status.repair;
   repair.add(node.repair);
-  repair.shards_led += node.repair.shards_led;
-  repair.shards_satisfied += node.repair.shards_satisfied;
   for (const std::string& digest : node.repair.lost.value_or(Strings())) {
     Strings& lost = repair.lost ? *repair.lost : repair.lost.emplace();
     if (std::ranges::find(lost, digest) == lost.end()) lost.push_back(digest);
   }
-  if (node.traffic) status.traffic->add(*node.traffic);
-  if (node.last_hour) status.last_hour = status.last_hour.value_or(PullTotals()) + *node.last_hour;
+  status.traffic.add(node.traffic);
+  status.last_hour = status.last_hour + node.last_hour;
   for (const RemoteStatus& remote : node.remotes)
     add_up(entry_like(status.remotes, remote, &RemoteStatus::name), remote);
   if (node.leaves) return;
@@ -130,15 +128,13 @@ void add_up(ClusterStatus& status, const NodeStatus& node) {
   }
 }
 
-/// The nodes respond at different moments, so a sum may count one shard twice and miss another. It remains only while a
-/// node of an earlier release reports no sets.
+/// The nodes respond at different moments, so a sum could count one shard twice and miss another.
 void count_repaired_shards(ClusterStatus& status) {
   const std::uint64_t epoch = std::max(status.repair.epoch, status.newest_ring().epoch);
   std::set<std::uint64_t> led, pending;
   for (const NodeStatus& node : status.nodes) {
     const RepairStatus& repair = node.repair;
-    if (repair.shards_led == 0) continue;
-    if (!repair.led || !repair.pending) return;
+    if (!repair.led || !repair.pending) continue;  // it is down
     led.insert(repair.led->begin(), repair.led->end());
     const auto& open = repair.epoch == epoch ? *repair.pending : *repair.led;
     pending.insert(open.begin(), open.end());
@@ -151,7 +147,7 @@ void count_repaired_shards(ClusterStatus& status) {
 
 ClusterStatus cluster_status(std::vector<NodeStatus> nodes, std::size_t nodes_in_ring, std::size_t max_replica,
                              WallTime now) {
-  ClusterStatus out{.nodes = std::move(nodes), .traffic = Traffic(), .at = now};
+  ClusterStatus out{.nodes = std::move(nodes), .at = now};
   merge_shards(out);
   merge_agents(out);
   for (const NodeStatus& node : out.nodes) add_up(out, node);

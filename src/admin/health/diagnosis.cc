@@ -61,12 +61,7 @@ net::Task<Checks> all_checks(const StatusDeps& deps) {
   KR_CO_TRY(const auto answers, co_await ask_nodes(deps, api::kStatus.check_node(), own_check(deps)));
   Checks all;
   for (const Checks& node : answers.values) std::ranges::copy(node.nodes, std::back_inserter(all.nodes));
-  for (const auto& [label, error] : answers.errors) {
-    Result<NodeStatus> node = std::unexpected(error);
-    if (error.code == Code::kNotFound)  // an older release, which can only say whether it is ready
-      node = co_await ask_node(*deps.client, deps.addresses, label, api::kStatus.node());
-    all.nodes.push_back({label, node && node->ready, node ? node->not_ready : node.error().detail});
-  }
+  for (const auto& [label, error] : answers.errors) all.nodes.push_back({label, false, error.detail});
   std::ranges::sort(all.nodes, {}, &NodeCheck::node);
   co_return all;
 }

@@ -158,7 +158,7 @@ std::ptrdiff_t failure_tolerance(const NodeStatus& node, const StatusDeps& deps)
   if (node.ready) usable.insert(deps.self);
   for (const PeerStatus& peer : node.peers)
     if (peer.up) usable.insert(peer.label);
-  for (const ClosedPorts& closed : *node.closed_ports)
+  for (const ClosedPorts& closed : node.closed_ports)
     if (closed.replication) usable.erase(closed.node);
   const auto is_usable = [&](const std::string& label) { return usable.contains(label); };
   std::vector<StatusMember> members = deps.members();
@@ -253,7 +253,7 @@ NodeStatus describe(const StatusDeps& deps, const Condition& condition) {
                            agent.health ? agent.health->peer_port : std::uint16_t{0}});
   out.last_hour = deps.last_hour ? deps.last_hour() : PullTotals();
   for (const AgentSeen& agent : agents)
-    if (agent.health && agent.health->last_hour) out.last_hour = *out.last_hour + *agent.health->last_hour;
+    if (agent.health && agent.health->last_hour) out.last_hour = out.last_hour + *agent.health->last_hour;
   out.failure_tolerance = failure_tolerance(out, deps);
   Problems problems = current_problems(out, deps, condition);
   out.traffic = assess_traffic(deps.self, deps.traffic(), agents, problems);
@@ -287,8 +287,8 @@ void measure(const StatusDeps& deps) {
   }
   metrics::gauge("kraken_failure_tolerance",
                  "How many more nodes may fail before pushes or pulls do, as this node sees it")
-      .set(static_cast<double>(*node.failure_tolerance));
-  metrics::gauge("kraken_agents", "Agents that report to this node").set(static_cast<double>(*node.agents_known));
+      .set(static_cast<double>(node.failure_tolerance));
+  metrics::gauge("kraken_agents", "Agents that report to this node").set(static_cast<double>(node.agents_known));
   for (const auto& [kind, backlog] : node.tasks)
     metrics::gauge("kraken_task_oldest_age_seconds",
                    "Seconds for which the oldest background task has been due, in the shards that this node leads",
@@ -313,11 +313,10 @@ void measure(const StatusDeps& deps) {
       .set(static_cast<double>(std::ranges::count_if(node.shards, is_electing)));
   metrics::gauge("kraken_ring_settled", "1 if all shards and blobs are placed according to the current ring")
       .set(node.ring.settled ? 1 : 0);
-  const std::vector<Problem> problems = problems_of_node(node);
   for (const ProblemKind& kind : problem_kinds())
     metrics::gauge("kraken_problems", "Problems that this node sees; `kraken help CODE` explains each",
                    {{"code", std::string(kind.code)}, {"severity", std::string(kind.severity)}})
-        .set(static_cast<double>(std::ranges::count(problems, kind.code, &Problem::code)));
+        .set(static_cast<double>(std::ranges::count(node.problems, kind.code, &Problem::code)));
 }
 
 }  // namespace kraken::admin

@@ -46,9 +46,9 @@ Held held_by(const ClusterStatus& status) {
         add(why, fmt::format("{} has an empty disk and is waiting for `kraken repair replace {}`", label, label));
     } else if (!node.up) {
       add(why, label + " is unreachable");
-    } else if (ring.filling.value_or(false)) {
-      add(why, fmt::format("{} started with an empty disk and has restored {} of its {} shards", label,
-                           ring.here.value_or(0), ring.belong.value_or(0)));
+    } else if (ring.filling) {
+      add(why, fmt::format("{} started with an empty disk and has restored {} of its {} shards", label, ring.here,
+                           ring.belong));
     } else if (!node.ready) {
       add(why, fmt::format("{} is not ready ({})", label, node.not_ready));
     } else if (was_lacking) {
@@ -57,7 +57,7 @@ Held held_by(const ClusterStatus& status) {
   }
   std::set<std::string> blocked;
   for (const NodeStatus& node : nodes)
-    for (const ClosedPorts& closed : node.closed_ports.value_or(std::vector<ClosedPorts>()))
+    for (const ClosedPorts& closed : node.closed_ports)
       if (closed.replication && !node.leaves) blocked.insert(closed.node);
   for (const std::string& label : blocked) add(why, label + " has a closed port");
   // Nobody's that is there: the folder that a label had before, or a node that only its shards remember.
@@ -96,22 +96,20 @@ std::string copies_wait(const ClusterStatus& status) {
   return moving ? "the ring is still rebalancing" : "";
 }
 
-/// The running hosts whose clients' experience is unknown. Empty if there are none.
+/// The agents whose clients' experience is unknown. Empty if there are none.
 std::string unreported(const ClusterStatus& status) {
   Strings hosts;
-  for (const NodeStatus& node : status.nodes)
-    if (node.up && !node.leaves && !node.traffic) hosts.push_back(node.label + " (older release)");
   for (const AgentStatus& agent : status.agents)
     if (agent.is_overdue() || !agent.reports_traffic)
-      hosts.push_back(agent.name + (agent.is_overdue() ? " (report overdue)" : " (older release)"));
+      hosts.push_back(agent.name + (agent.is_overdue() ? " (report overdue)" : " (not reported)"));
   if (hosts.empty()) return "";
   return hosts.front() + (hosts.size() > 1 ? fmt::format(" and {} more", hosts.size() - 1) : "");
 }
 
 bool is_unavailable(const ClusterStatus& status) {
   const auto mostly_fails = [](const Outcomes& all) { return all.keeps_failing() && all.failed >= all.ok; };
-  return status.has_problem("no_leader") || status.has_problem("no_pushes") ||
-         (status.traffic && (mostly_fails(status.traffic->pulls) || mostly_fails(status.traffic->pushes)));
+  return status.has_problem("no_leader") || status.has_problem("no_pushes") || mostly_fails(status.traffic.pulls) ||
+         mostly_fails(status.traffic.pushes);
 }
 
 std::string service_text(const ClusterStatus& status, const std::string& unreported_hosts) {
@@ -157,7 +155,7 @@ std::set<std::string> missing_for_quorum(const ClusterStatus& status) {
 ClusterHealth health_of(const ClusterStatus& status) {
   std::optional<std::uint64_t> least;
   for (const NodeStatus& node : status.nodes)
-    if (node.failure_tolerance && !node.leaves) least = std::min(least.value_or(UINT64_MAX), *node.failure_tolerance);
+    if (node.up && !node.leaves) least = std::min(least.value_or(UINT64_MAX), node.failure_tolerance);
   ClusterHealth health;
   if (status.next && (status.next->restart || status.next->lag)) health.tolerance = least.value_or(0);
   for (const Problem& problem : status.problems)

@@ -47,8 +47,7 @@ std::span<const ProblemKind> problem_kinds() {
       {"inodes_low", "ticket", "df -i", "A node's file system has less than a tenth of its inodes left.",
        "Each blob needs one or two. Delete images, lower gc.cache_expiry, or grow the file system."},
       {"many_revocations", "ticket", "kraken cert revoke --list", "There are more than 100,000 revocations.",
-       "Agents of 0.4.0 stop learning them at about 250,000. Set enrollment.certificate_lifetime_max so that old ones "
-       "expire."},
+       "Every agent holds them all. Set enrollment.certificate_lifetime_max so that old ones expire."},
       {"slow_disk", "ticket", "kraken top", "Syncs of a node's Raft log take more than half a second.",
        "Check the disk with `iostat -x` and `dmesg`, and move metadata.path to an SSD of its own."},
       {"clock_skew", "ticket", "timedatectl set-ntp true", "A node's clock is more than 30 seconds off.",
@@ -70,7 +69,7 @@ std::span<const ProblemKind> problem_kinds() {
        "access.htpasswd is invalid, and the previous users stay in effect.",
        "Correct the line that the message names."},
       {"open_peers", "ticket", "kraken help open_peers", "Peers download private images without authorization.",
-       "Once all agents are upgraded, set `p2p.access: on` and reload the nodes."},
+       "Once no agent of Uber Kraken is left, set `p2p.access: on` and reload the nodes."},
       {"backup", "ticket", "kraken backup ls", "A scheduled backup failed or is overdue.",
        "Check the backup target, then run `kraken backup create`."},
       {"restore_paused", "ticket", "kraken backup resume", "Background work is paused after a restore.",

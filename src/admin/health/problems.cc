@@ -31,9 +31,9 @@ void add_text(Problems& all, const char* code, const NodeStatus& node, const std
   if (text.empty()) return;
   Problem& problem = all.emplace_back(Problem{code, node.label, node.label, text});
   for (const auto& [store, disk] : node.disk) {
-    if (reason != disk_full_code(store) || !disk.free_bytes || !disk.reserve_bytes) continue;
+    if (reason != disk_full_code(store) || !disk.free_bytes) continue;
     const auto free = static_cast<double>(*disk.free_bytes);
-    const auto reserve = static_cast<double>(*disk.reserve_bytes);
+    const auto reserve = static_cast<double>(disk.reserve_bytes);
     problem.subject += ":" + disk.path;
     problem.text += fmt::format(" ({} free, reserve {}", human_bytes(free), human_bytes(reserve));
     problem.text += free < reserve ? fmt::format("; {} short)", human_bytes(reserve - free)) : ")";
@@ -64,8 +64,7 @@ void add_lost(Problems& all, const RepairStatus& repair) {
 using Blockages = std::map<std::pair<std::string, std::string>, ClosedPorts>;
 
 void add_blockages(Blockages& all, const NodeStatus& node) {
-  for (const ClosedPorts& closed : node.closed_ports.value_or(std::vector<ClosedPorts>()))
-    all[{node.label, closed.node}] = closed;
+  for (const ClosedPorts& closed : node.closed_ports) all[{node.label, closed.node}] = closed;
 }
 
 /// A blocked port that explains a cut link becomes part of that problem. `probing`: the nodes whose probes are known.
@@ -116,49 +115,18 @@ void add_remote(Problems& all, const RemoteStatus& remote, const std::string& la
   }
 }
 
-Problems derive(const NodeStatus& node) {
-  Problems all;
-  const std::string& label = node.label;
-  add_text(all, "not_ready", node, node.not_ready, node.not_ready_code);
-  add_text(all, "no_pushes", node, node.takes_no_pushes, node.takes_no_pushes_code);
-  for (const FencedShard& shard : node.fenced)
-    all.push_back({"fenced", label, fmt::format("{}:shard {}", label, shard.shard),
-                   fmt::format("shard {} is fenced: {}", shard.shard, shard.why)});
-  for (const FailingBackend& backend : node.backends)
-    all.push_back({"backend", label, backend.name,
-                   fmt::format("write-back to backend {} is delayed: {}", backend.name, backend.why)});
-  for (const std::string& why : node.foreign_backends) all.push_back({"backend", label, "backend ownership", why});
-  for (const RemoteStatus& remote : node.remotes) add_remote(all, remote, label);
-  add_text(all, "certificate", node, node.certificate);
-  add_text(all, "users_file", node, node.users_file);
-  add_text(all, "audit_log", node, node.audit_log);
-  add_text(all, "open_peers", node, node.open_peers);
-  for (const std::string& conflict : node.conflicts) all.push_back({"conflict", label, label, conflict});
-  for (const PeerStatus& peer : node.peers) {
-    const std::string& other = peer.label;
-    if (const std::string& why = peer.refused; !why.empty() && !is_removed(node, other))
-      all.push_back({"refused", label, other, fmt::format("{}: {}", other, why)});
-  }
-  add_shards(all, node.groups.without_leader);
-  add_lost(all, node.repair);
-  Blockages blockages;
-  add_blockages(blockages, node);
-  add_network(all, node.links, blockages, {});
-  return all;
-}
-
 /// The nodes' own lists. A problem that several of them report appears once.
 Problems merge_views(const std::vector<NodeStatus>& nodes) {
   Problems all;
   for (const NodeStatus& node : nodes) {
     if (!node.up || node.leaves) continue;
     Problems added;
-    for (Problem& problem : problems_of_node(node)) {
+    for (const Problem& problem : node.problems) {
       if (const auto known = std::ranges::find_if(all, same_as(problem)); known != all.end()) {
         keep_earlier(known->since, problem.since);
         if (known->node != problem.node) known->node.clear();
       } else {
-        added.push_back(std::move(problem));
+        added.push_back(problem);
       }
     }
     std::ranges::move(added, std::back_inserter(all));
@@ -176,7 +144,7 @@ void add_reachability(Problems& all, const std::vector<NodeStatus>& nodes, const
   Blockages blockages;
   std::set<std::string> probing;
   for (const NodeStatus& node : nodes) {
-    if (!node.closed_ports || node.leaves) continue;
+    if (!node.up || node.leaves) continue;
     probing.insert(node.label);
     add_blockages(blockages, node);
   }
@@ -245,7 +213,36 @@ bool is_removed(const NodeStatus& node, const std::string& label) {
   return was_member;
 }
 
-Problems problems_of_node(const NodeStatus& node) { return node.problems ? *node.problems : derive(node); }
+Problems problems_of_node(const NodeStatus& node) {
+  Problems all;
+  const std::string& label = node.label;
+  add_text(all, "not_ready", node, node.not_ready, node.not_ready_code);
+  add_text(all, "no_pushes", node, node.takes_no_pushes, node.takes_no_pushes_code);
+  for (const FencedShard& shard : node.fenced)
+    all.push_back({"fenced", label, fmt::format("{}:shard {}", label, shard.shard),
+                   fmt::format("shard {} is fenced: {}", shard.shard, shard.why)});
+  for (const FailingBackend& backend : node.backends)
+    all.push_back({"backend", label, backend.name,
+                   fmt::format("write-back to backend {} is delayed: {}", backend.name, backend.why)});
+  for (const std::string& why : node.foreign_backends) all.push_back({"backend", label, "backend ownership", why});
+  for (const RemoteStatus& remote : node.remotes) add_remote(all, remote, label);
+  add_text(all, "certificate", node, node.certificate);
+  add_text(all, "users_file", node, node.users_file);
+  add_text(all, "audit_log", node, node.audit_log);
+  add_text(all, "open_peers", node, node.open_peers);
+  for (const std::string& conflict : node.conflicts) all.push_back({"conflict", label, label, conflict});
+  for (const PeerStatus& peer : node.peers) {
+    const std::string& other = peer.label;
+    if (const std::string& why = peer.refused; !why.empty() && !is_removed(node, other))
+      all.push_back({"refused", label, other, fmt::format("{}: {}", other, why)});
+  }
+  add_shards(all, node.groups.without_leader);
+  add_lost(all, node.repair);
+  Blockages blockages;
+  add_blockages(blockages, node);
+  add_network(all, node.links, blockages, {});
+  return all;
+}
 
 Problems problems_of(const ClusterStatus& status) {
   const Problems views = merge_views(status.nodes);
@@ -255,7 +252,7 @@ Problems problems_of(const ClusterStatus& status) {
   for (const NodeStatus& node : status.nodes)
     if (node.leaves || is_guest(node, status.nodes))
       std::erase_if(all, [&](const Problem& one) { return one.code == "no_pushes" && one.node == node.label; });
-  for (const Problem& symptom : symptoms_of(status.traffic.value_or(Traffic()))) {
+  for (const Problem& symptom : symptoms_of(status.traffic)) {
     std::erase_if(all, same_as(symptom));  // one node's share of it
     all.push_back(symptom);
   }

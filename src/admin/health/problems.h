@@ -28,7 +28,8 @@ std::string problem_next(const Problem& problem);
 
 /// What it means that p2p.access is off while authentication is enabled.
 inline constexpr std::string_view kOpenPeers =
-    "any peer can download private images because p2p.access is off; set it to `on` once all agents are upgraded";
+    "any peer can download private images because p2p.access is off; set it to `on` once no agent of Uber Kraken is "
+    "left";
 
 /// A value of not_ready_code and takes_no_pushes_code.
 inline std::string disk_full_code(const std::string& store) { return store + "_disk_full"; }
@@ -39,10 +40,10 @@ Problems ranked(Problems problems);
 /// Whether `node`, an element of "nodes", knows that `label` was taken out of the ring.
 bool is_removed(const NodeStatus& node, const std::string& label);
 
-/// One node's view: its "problems", or, without that field, those that follow from its other fields.
+/// The problems that follow from a node's other fields. The node adds them to its "problems".
 std::vector<Problem> problems_of_node(const NodeStatus& node);
 
-/// Of a whole /status, each cause once, pages first. `status` may be an older node's answer.
+/// Of a whole /status, each cause once, pages first.
 Problems problems_of(const ClusterStatus& status);
 
 }  // namespace kraken::admin

@@ -18,7 +18,7 @@ net::Task<ClusterStatus> look(const StatusDeps& deps) {
   const std::vector<StatusMember> members = deps.members();
   const Question question{.timeout = std::chrono::seconds(1), .with_leaving = true};
   KR_CO_TRY(auto answers, co_await ask_nodes(deps, api::kStatus.node(), ready(node_status(deps)), question));
-  const auto rollout = answers.values.empty() ? std::nullopt : answers.values.front().rollout;
+  const auto rollout = answers.values.empty() ? std::nullopt : std::optional(answers.values.front().rollout);
   std::vector<NodeStatus> nodes;
   for (const StatusMember& member : members) {
     if (const auto at = std::ranges::find(answers.labels, member.label); at != answers.labels.end()) {

@@ -1,6 +1,6 @@
 #pragma once
-// The schema of /status. Member names are JSON keys, which tests/golden/status pins for each release. An optional that
-// is absent is unknown, usually because an older release did not report it.
+// The schema of /status. Member names are JSON keys, which tests/golden/status pins for the newest release. An
+// optional that is absent is unknown, or does not apply.
 // Threads: plain values.
 
 #include <map>
@@ -32,10 +32,11 @@ using Problems = std::vector<Problem>;
 
 struct DiskStatus {
   std::string path{}, error{};
-  std::optional<std::uint64_t> used_bytes{}, total_bytes{}, free_bytes{}, reserve_bytes{};
-  std::optional<bool> full{};
+  std::optional<std::uint64_t> used_bytes{}, total_bytes{}, free_bytes{};
+  std::uint64_t reserve_bytes = 0;
+  bool full = false;
   void fields(this auto& s, auto each) {
-    KR_REQUIRED(path) KR_SPARSE(used_bytes, total_bytes, free_bytes, error, reserve_bytes, full)
+    KR_REQUIRED(path, reserve_bytes, full) KR_SPARSE(used_bytes, total_bytes, free_bytes, error)
   }
 };
 
@@ -54,16 +55,16 @@ struct RingStatus {
   std::string cluster{}, standing{}, waits_for{};
   std::uint64_t epoch = 0, satisfied = 0, shards = 0, replicas = 0;
   bool settled = false;
-  std::optional<std::uint64_t> belong{}, here{};
-  std::optional<bool> filling{};
+  std::uint64_t belong = 0, here = 0;
+  bool filling = false;
   std::optional<Strings> claimed{};
   std::vector<RingMember> nodes{};
   std::set<std::string> changes{};  // the labels that this member's hashstate adds, removes or gives another weight
   /// Why the ring is not yet what this node's hashstate says; empty if it is.
   std::string pending_change() const;
   void fields(this auto& s, auto each) {
-    KR_REQUIRED(cluster, epoch, settled, satisfied, shards, standing, replicas, nodes)
-    KR_SPARSE(belong, here, filling, waits_for, claimed, changes)
+    KR_REQUIRED(cluster, epoch, settled, satisfied, shards, standing, replicas, nodes, belong, here, filling)
+    KR_SPARSE(waits_for, claimed, changes)
   }
 };
 
@@ -270,9 +271,9 @@ struct NodeStatus {
   std::vector<CertificateExpiry> certificates{};
   std::vector<std::pair<std::string, std::uint16_t>> roles{};  // with their ports
   RingStatus ring{};
-  std::optional<RolloutStatus> rollout{};
+  RolloutStatus rollout{};
   std::vector<CutLink> links{};
-  std::optional<HashringSettings> hashring{};
+  HashringSettings hashring{};
   ShardSums groups{};
   std::vector<FencedShard> fenced{};
   std::vector<PeerStatus> peers{};
@@ -281,25 +282,25 @@ struct NodeStatus {
   std::map<std::string, std::uint64_t> pull_secrets{};  // checks since the start, by result
   std::vector<std::string> notes{};
   RepairStatus repair{};
-  std::optional<std::vector<ClosedPorts>> closed_ports{};
+  std::vector<ClosedPorts> closed_ports{};
   std::map<std::string, Backlog> tasks{};  // by kind
   std::map<std::string, BackendStatus> backend_states{};
-  std::optional<std::uint64_t> failure_tolerance{}, agents_known{};
-  std::optional<Traffic> traffic{};  // with that of its agents
-  std::optional<Problems> problems{};
-  std::optional<Counters> counters{};
+  std::uint64_t failure_tolerance = 0, agents_known = 0;
+  Traffic traffic{};  // with that of its agents
+  Problems problems{};
+  Counters counters{};
   std::optional<std::vector<AgentStatus>> agents{};  // ClusterStatus has these two merged instead
   std::vector<ShardView> shards{};
-  std::optional<PullTotals> last_hour{};  // with that of its agents
+  PullTotals last_hour{};  // with that of its agents
   void fields(this auto& s, auto each) {
     KR_REQUIRED(label, host, weight, up) KR_SPARSE(error, leaves) if (!s.up) return;
     KR_REQUIRED(version, incarnation, blob_store, uptime_s, ready, roles, ring, groups, peers, disk, resident_bytes)
-    KR_REQUIRED(uploads, repair, agents_seen, torrents_seen)
-    KR_SPARSE(pull_secrets, notes)
-    KR_SPARSE(commit, not_ready, not_ready_code, takes_no_pushes, takes_no_pushes_code, backends, remotes, conflicts)
-    KR_SPARSE(certificate, users_file, audit_log, open_peers, foreign_backends, certificates, rollout, links, zone)
-    KR_SPARSE(hashring, fenced, closed_ports, tasks, backend_states, failure_tolerance, traffic, problems, counters)
-    KR_SPARSE(agents_known, agents, shards, last_hour)
+    KR_REQUIRED(uploads, repair, agents_seen, torrents_seen, commit, rollout, hashring, closed_ports)
+    KR_REQUIRED(failure_tolerance, traffic, problems, counters, agents_known)
+    KR_ADDED(last_hour)
+        KR_SPARSE(not_ready, not_ready_code, takes_no_pushes, takes_no_pushes_code, backends, remotes, conflicts)
+            KR_SPARSE(certificate, users_file, audit_log, open_peers, foreign_backends, certificates, links, zone)
+                KR_SPARSE(pull_secrets, notes, fenced, tasks, backend_states, agents, shards)
   }
 };
 
@@ -339,20 +340,19 @@ struct ClusterStatus {
   std::map<std::string, Backlog> tasks{};
   std::vector<BackendStatus> backends{};
   Strings zone_risks{};
-  Problems problems{};  // complete only with `health`; otherwise use problems_of
-  std::optional<Traffic> traffic{};
+  Problems problems{};
+  Traffic traffic{};
   std::optional<NextNode> next{};
-  std::optional<WallTime> at{};
-  std::optional<ClusterHealth> health{};
+  WallTime at{};
+  ClusterHealth health{};
   std::optional<RawJson> backup{};  // of src/backup
   std::optional<RolloutStatus> rollout{};
-  std::optional<PullTotals> last_hour{};
+  PullTotals last_hour{};
   bool is_brief = false;
   void fields(this auto& s, auto each) {
-    KR_REQUIRED(words, asked, nodes, summary, repair)
-    KR_ADDED(links, remotes, tasks, backends, problems)
-    KR_SPARSE(next, zone_risks, at, traffic, health, backup, rollout, last_hour) if (s.is_brief) return;
-    KR_REQUIRED(shards) KR_ADDED(agents)
+    KR_REQUIRED(words, asked, nodes, summary, repair, links, remotes, tasks, backends, problems, at, traffic, health)
+    KR_ADDED(last_hour) KR_SPARSE(next, zone_risks, backup, rollout) if (s.is_brief) return;
+    KR_REQUIRED(shards, agents)
   }
   /// Its epoch is 0 if no node has a ring.
   RingStatus newest_ring() const;

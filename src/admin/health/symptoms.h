@@ -15,7 +15,7 @@ struct AgentSeen {
   std::string problem;                          // what it waits for; empty: nothing
   Duration heard{};                             // since then
   std::uint16_t port = 0;                       // of its API; 0: not known
-  std::shared_ptr<const AgentHealth> health{};  // null: its release reports none
+  std::shared_ptr<const AgentHealth> health{};  // null: it has reported none
   std::string identity{};                       // the label in its certificate
 };
 

@@ -138,7 +138,6 @@ net::Task<Refusal> ClientGuard::check_pull_secret(Operation& operation) {
   access::SecretReview secret{
       .object = access::upstream_object(operation),
       .names_upstream = operation.mirror == Operation::Mirror::kUpstream && !operation.registry.empty()};
-  secret.names_other_registry = !secret.names_upstream;
   KR_CO_TRY(secret.repository, Repository::parse(operation.repository));
   if (secret.names_upstream) secret.secret = operation.headers.first("Authorization");
   KR_CO_TRY(const auto verdict, co_await secrets_.review(std::move(secret), operation.remote_address));

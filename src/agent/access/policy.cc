@@ -7,12 +7,9 @@
 namespace kraken::agent {
 namespace {
 
-constexpr const char* kUnreadable = "unreadable";  // as a version
-
 struct PolicyEnvelope {
   std::optional<AgentPolicy> policy;
-  bool ready = false;
-  void fields(this auto& s, auto each) { KR_SPARSE(policy, ready) }
+  void fields(this auto& s, auto each) { KR_SPARSE(policy) }
 };
 
 }  // namespace
@@ -30,7 +27,7 @@ Policy::Policy(std::filesystem::path file, Cluster& cluster) : file_(std::move(f
   blocks_.set(fail(Code::kUnavailable, "the agent's {} file is damaged, and no node has replaced it yet",
                    file_.filename().string()));
   cluster_.set_checks_pull_secrets(true);
-  version_ = kUnreadable;
+  version_ = "unreadable";  // so that the nodes send theirs
 }
 
 void Policy::apply(const AgentPolicy& policy) {
@@ -39,9 +36,7 @@ void Policy::apply(const AgentPolicy& policy) {
 }
 
 Result<bool> Policy::learn(std::string_view response) {
-  KR_TRY(auto said, parse_message<PolicyEnvelope>(response));
-  // Nodes before 0.5.0 have no policy.
-  if (version_ == kUnreadable && said.ready && !said.policy) said.policy.emplace();
+  KR_TRY(const auto said, parse_message<PolicyEnvelope>(response));
   if (!said.policy) return false;
   apply(*said.policy);
   version_ = "unsaved";  // so that the nodes send it again, and do not count this agent

@@ -17,8 +17,7 @@ net::Task<access::SecretVerdict> SecretReviewer::review(access::SecretReview req
   const auto open = known_.find(for_all, now);
   if (open && now < open->given + kNotNeededLasts) co_return open->verdict;
 
-  const std::string key =
-      hmac_sha256(salt_, fmt::format("{} {} {}", for_all, request.names_other_registry, request.secret));
+  const std::string key = hmac_sha256(salt_, fmt::format("{} {} {}", for_all, request.names_upstream, request.secret));
   const auto earlier = open ? open : known_.find(key, now);
   const auto response =
       co_await cluster_.post_tracker("/access/secret", message_text(request), std::nullopt, NodeRequest::Kind::kHeld);

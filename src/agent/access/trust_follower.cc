@@ -42,6 +42,7 @@ net::Task<void> TrustFollower::poll() {
   const auto post = [this, node = polls_++](const char* path, std::string body) {
     return cluster_.post_tracker(path, std::move(body), node, NodeRequest::Kind::kHeld);
   };
+  // Without the parameter, a node of 0.6.0 sends the whole list, however large it is.
   KR_CO_TRY(std::string response, co_await post("/access/trust?changes=true", applied_ ? applied_->version() : ""));
   const bool is_whole = response != access::TrustList::kAskForChanges;
   bool more = !response.empty();

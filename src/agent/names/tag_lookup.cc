@@ -38,10 +38,6 @@ net::Task<TagLookup::Found> TagLookup::find(QualifiedTag tag, Want want) {
   if (said ? !said->stale : said.error().code != Code::kUnavailable) co_return confirmed(tag, std::move(said));
   if (!said && is_remembered && !said.error().is_refusal() && !refreshing_.exchange(true))
     scope_.spawn("agent.refresh_tag", refresh(tag));
-  // A node of the first release gives its replica's value only on request.
-  if (!said && !is_remembered && !said.error().is_refusal()) {
-    if (auto stale = co_await cluster_.promptly(cluster_.stale_tag(tag))) said = std::move(stale);
-  }
   auto found = best(tag, said);
   if (found || !said) co_return found;
   co_return co_await find_strict(std::move(tag), want);

@@ -59,6 +59,7 @@ TEST(Problems, EachKindIsSaidOfTheNodeAndOnceOfTheCluster) {
 
     ClusterStatus status = whole();
     one.node(status.nodes[0]);
+    status.nodes[0].problems = found;
     if (one.status != nullptr) one.status(status);
     const Problems all = problems_of(status);
     ASSERT_EQ(1U, all.size());
@@ -74,8 +75,8 @@ TEST(Problems, ANodeThatDoesNotAnswerIsDown) {
   status.nodes[1] = {.label = "b", .error = "refused"};
   const Problems all = problems_of(status);
   ASSERT_EQ(1U, all.size());
-  EXPECT_THAT(all[0],
-              testing::FieldsAre("down", "b", "b", "unreachable: refused", "kraken heal", std::nullopt, "ticket"));
+  EXPECT_THAT(all[0], testing::FieldsAre("down", "b", "b", "unreachable: refused", "kraken heal",
+                                         std::optional(status.at), "ticket"));
 }
 
 TEST(Problems, ACauseThatSeveralNodesSeeIsListedOnceWithItsEarliestStart) {
@@ -96,6 +97,7 @@ TEST(Problems, ANodeThatLeavesMayBeUnready) {
                      .leaves = true,
                      .not_ready = "not in the ring",
                      .takes_no_pushes = "pushes are refused"};
+  status.nodes[2].problems = problems_of_node(status.nodes[2]);
   EXPECT_TRUE(problems_of(status).empty());
 }
 
