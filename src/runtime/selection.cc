@@ -1,8 +1,6 @@
 #include "src/runtime/selection.h"
 
 #include "config/registry_name.h"
-#include "config/yaml_merge.h"
-#include "src/runtime/toml_text.h"
 #include "storage/backend/factory.h"
 
 namespace kraken::tools::runtime {
@@ -30,45 +28,14 @@ Result<ClusterList> parse_list(const Result<std::string>& text) {
     const auto list = nlohmann::json::parse(text.value_or(""));
     return ClusterList{list.at("registries"), list.at("names"), list.at("upstreams"), list.at("rejects_unknown")};
   } catch (const nlohmann::json::exception&) {
-    return fail(
-        Code::kUnavailable,
-        "the agent or the nodes run a release before 0.4.0, which cannot keep registries apart; upgrade them first");
+    return fail(Code::kUnavailable,
+                "the agent returned no list of registries; check that neither it nor its servers are Uber Kraken's");
   }
-}
-
-/// Release 0.3.0 saved no list, and put the agent first in each entry.
-Names registries_written_earlier(const HostFiles& files) {
-  Names names;
-  const auto text_of = [&](const std::string& path) { return files.read(path).value_or("").value_or(""); };
-  for (const std::filesystem::path path : files.written("containerd"))
-    if (path.filename() == "hosts.toml") names.insert(path.parent_path().filename());
-  if (!files.written("docker").empty()) names.insert(kDockerHub);
-  for (const std::string& path : files.written("podman")) {
-    const toml::table settings = parse_toml(path, text_of(path)).value_or(toml::table());
-    for (std::size_t i = 0; const auto entry = settings["registry"][i]; ++i)
-      if (entry["mirror"][0]["location"].value_or(std::string()).starts_with("127.0.0.1:"))
-        names.insert(entry["prefix"].value_or(""));
-  }
-  for (const char* runtime : {"k3s", "rke2"}) {
-    for (const std::string& path : files.written(runtime)) {
-      auto settings = nlohmann::json::parse(config::yaml_as_json(text_of(path)).value_or("{}"));
-      for (const auto& entry : settings["mirrors"].items())
-        if (entry.value().dump().contains("[\"http://127.0.0.1:")) names.insert(entry.key());
-    }
-  }
-  std::erase_if(names,
-                [](const std::string& name) { return name != "_default" && !config::check_registry_name(name); });
-  return names;
 }
 
 Result<Choices> read_choices(const HostFiles& files) {
   KR_TRY(const Content text, files.read_choices());
-  if (!text) {
-    Choices earlier{registries_written_earlier(files), {}};
-    for (const std::string& name : earlier.registries)
-      if (name != "_default") earlier.own.insert(backend::canonical_host(name));
-    return earlier;
-  }
+  if (!text) return Choices();
   try {
     return nlohmann::json::parse(*text).get<Choices>();
   } catch (const nlohmann::json::exception&) {

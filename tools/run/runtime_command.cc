@@ -152,7 +152,7 @@ class RuntimeCommand {
     if (!changes.empty() && !arguments_.yes && !confirm("Make these changes?").value_or(false))
       return fail(Code::kCancelled, "nothing was changed; confirm at a terminal, or pass --yes");
     ::umask(022);                                         // rootless Podman reads these directories too
-    if (choices) KR_CHECK(files_.save_choices(choices));  // first, or the files would pass for those of 0.3.0
+    if (choices) KR_CHECK(files_.save_choices(choices));  // first, so that no file is changed without them
     KR_CHECK(apply_changes(files_, changes));
     for (const FileChange& change : changes)
       if (const auto other = snapshotter_activation(change.path); other || needs_activation(change.path))
