@@ -203,7 +203,7 @@ class Reader {
           fmt::format("{}: tls is ignored because the {} backend does not use TLS", entry_.where(), out_.type));
   }
 
-  /// Earlier releases ignored any value. To Uber Kraken, 0 means the default.
+  /// Uber Kraken's files may have any value, so a wrong one is no error. To it, 0 means the default.
   void read_download_concurrency(const Tree& value) {
     const auto count = parse_integer(value.scalar);
     if (!count || *count > kConcurrencyMax) {

@@ -1,7 +1,7 @@
 #pragma once
-// What is taken as it is written, and was surely meant otherwise: a host with a port, "~/blobs", $NAME. The first
-// release ran with such files, so a process still does, and warns; `kraken config check` refuses them. Threads: pure
-// functions.
+// What is taken as it is written, and was surely meant otherwise: a host with a port, "~/blobs", $NAME. Data may
+// already lie where such a file says, so a process starts, and warns; `kraken config check` refuses the file. Threads:
+// pure functions.
 
 #include <string>
 #include <vector>

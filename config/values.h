@@ -18,7 +18,7 @@ namespace kraken::config {
 Result<bool> parse_boolean(std::string_view text);
 Result<std::uint64_t> parse_integer(std::string_view text);
 Result<Duration> parse_duration(std::string_view text);
-/// For what has no files of earlier releases to read, such as a flag: a doubtful duration is an error.
+/// For what Uber Kraken's files do not have, such as a flag: a doubtful duration is an error.
 Result<Duration> parse_period(std::string_view text);
 /// Why a valid value was probably meant otherwise, to follow its name; empty if it is unremarkable.
 std::string doubt_of_duration(std::string_view text);  // it has no unit

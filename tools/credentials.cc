@@ -39,7 +39,7 @@ bool is_at(const Login& login, std::string_view host) {
   return config::likeness(login.host, host) == config::Likeness::kSame;
 }
 
-/// The latest stands at the top level, where earlier releases read it.
+/// The latest stands at the top level of the file, and the rest under "others".
 Result<std::string> write_logins(const std::vector<Login>& logins) {
   KR_TRY(const auto path, login_file());
   nlohmann::json all = nlohmann::json::array();

@@ -101,7 +101,7 @@ inline constexpr struct Repair {
     void fields(this auto& s, auto each) { KR_SPARSE(origin, cursor, request, after) }
   };
   struct Backends {
-    Text dry_run{};  // "1" for all releases, or "true"
+    Text dry_run{};  // "1" or "true"
     void fields(this auto& s, auto each) { KR_SPARSE(dry_run) }
   };
   struct Scrub {

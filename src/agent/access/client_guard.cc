@@ -160,7 +160,7 @@ net::Task<Refusal> ClientGuard::check_permission(Operation& operation) {
     if (!deps_.peer_access.has_rights()) co_return std::nullopt;
     co_return fail(
         Code::kUnavailable,
-        "the nodes run a release that cannot check an agent's clients; upgrade them, or set agent.trusted_networks");
+        "the node does not check an agent's clients; enable `access` on all nodes, or set agent.trusted_networks");
   }
   KR_CO_CHECK(result);
   if (operation.route.need == Need::a_node() && !result->response) result->listable = {"**"};

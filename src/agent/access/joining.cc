@@ -111,7 +111,7 @@ net::Task<json> Joining::ask(net::HostPort node, std::string body, std::shared_p
   if (!response) co_return std::unexpected(std::move(response).error().within(name));
   KR_CO_TRY(const std::string text, co_await response->read_all(kAnswerBytesMax));
   if (response->status == 404)
-    co_return fail(Code::kUnsupported, "{} runs a release without agent enrollment; upgrade the node", name);
+    co_return fail(Code::kUnsupported, "{} does not enroll agents; check that it is the registry port of a node", name);
   if (response->status != 200) co_return fail(http::code_of(response->status), "{}: {}", name, text);
   json answer = json::parse(text, nullptr, false);
   if (!answer.is_object())
@@ -176,7 +176,7 @@ net::Task<net::TlsFiles> Joining::own_files() {
   return pool_.run(read);
 }
 
-/// Whether a renewal would bring other CAs, or a server certificate in place of an earlier release's.
+/// Whether a renewal would bring other CAs, or a server certificate in place of one without the agents' name.
 net::Task<bool> Joining::is_outdated() {
   KR_CO_TRY(const net::TlsFiles own, co_await own_files());
   KR_CO_TRY(const auto chain, net::read_certificates(own.certificate));

@@ -82,7 +82,7 @@ StopMark take_stop_mark(const fs::path& cache_dir) {
     const std::string_view line = rest.substr(0, end);
     rest.remove_prefix(std::min(end + 1, rest.size()));
     if (first) {
-      mark.clean = !line.empty() && line == boot_id();  // version 1 left an empty one
+      mark.clean = !line.empty() && line == boot_id();  // an empty line names no boot
     } else if (const auto digest = Digest::from_hex(line)) {
       mark.doubted.insert(*digest);
     }

@@ -111,7 +111,7 @@ net::Task<TorrentInfo> Cluster::describe(std::string ns, Digest digest, HashQuer
   co_return info;
 }
 
-/// A node of an earlier release ignores `stream`, and sends one line.
+/// Uber Kraken's tracker ignores `stream`, and sends one line.
 net::Task<void> Cluster::follow(std::string ns, Digest digest, std::uint32_t known, TakeUpdate take) {
   const net::Executor caller = co_await boost::asio::this_coro::executor;
   NodeRequest question = metainfo_request(ns, digest, {.known = known, .waits = true});
@@ -384,7 +384,7 @@ net::Task<registry::Page> Cluster::catalog(std::string after, std::size_t count)
   KR_CO_TRY(const auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
   if (answer.status == 404 && !is_registrys(answer.headers))
     co_return fail(Code::kUnsupported,
-                   "the nodes run a release that does not serve the catalog to agents; request it from a node");
+                   "the cluster's build-index does not serve the catalog; request it from the proxy");
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, "catalog"));
   KR_CO_TRY(auto page, page_of(answer.headers, answer.body, "repositories"));
   page.more = answer.headers.has("Link");
@@ -400,8 +400,7 @@ net::Task<std::string> Cluster::manifest_type(Repository repository, Digest dige
     co_return fail(Code::kNotFound, "{} has no manifest {}", repository.str(), digest.str());
   const std::string type(answer.headers.first("Content-Type"));
   if (answer.status != 200 || !Manifest::known(type))
-    co_return fail(Code::kUnsupported, "the node runs an older release that does not report the media type of {}",
-                   digest.str());
+    co_return fail(Code::kUnsupported, "the cluster's build-index does not report the media type of {}", digest.str());
   co_return type;
 }
 

@@ -58,7 +58,7 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
     TorrentInfo info;
     std::optional<std::string> content;  // checked against the digest
   };
-  /// Those of the blobs that the nodes have at hand. Fails with trackers of earlier releases.
+  /// Those of the blobs that the nodes have at hand. Fails with Uber Kraken's trackers.
   net::Task<std::vector<LookedUp>> look_up(std::string ns, std::vector<Digest> digests, std::uint64_t content_max);
   /// The same for the content of small blobs.
   net::Task<std::vector<BundledBlob>> bundle(std::string ns, std::vector<Digest> digests);
@@ -66,7 +66,7 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
     std::vector<PeerInfo> agents;  // that pull the image
     std::map<Digest, p2p::AnnounceReply> blobs;
   };
-  /// Fails with trackers of earlier releases.
+  /// Fails with Uber Kraken's trackers.
   net::Task<ImageReply> announce_image(std::string ns, Digest image, std::vector<Digest> digests, PeerInfo self,
                                        bool wants_capability);
   struct Seed {
@@ -96,24 +96,24 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
     bool more = false;
     std::optional<registry::Staleness> stale;
   };
-  /// A page of who refers to the manifest, behind `after`. kUnsupported: the nodes do not list them yet.
+  /// A page of who refers to the manifest, behind `after`. kUnsupported: from Uber Kraken's build-index.
   net::Task<Referrers> referrers(Repository repository, DigestName subject, std::optional<DigestName> after);
-  /// What stands under a SHA-512. kNotFound, also from nodes of an older release.
+  /// What stands under a SHA-512. kNotFound, also from Uber Kraken's build-index.
   net::Task<Digest> content_of(DigestName name);
-  /// As registry::Mirrors::find. None from nodes of an older release.
+  /// As registry::Mirrors::find. None from Uber Kraken's build-index.
   net::Task<std::optional<Repository>> mirror_of(std::string host, Repository repository);
-  /// The nodes' GET /registries. kNotFound from an older release.
+  /// The nodes' GET /registries. kNotFound from Uber Kraken's build-index.
   net::Task<std::string> registries();
   net::Task<hub::Import> poll(hub::ImportRequest request) override;
   net::Task<std::string> hub_description(QualifiedTag name) override;
   net::Task<hub::Excerpt> excerpt(content::Permit permit, Digest digest, http::Range range) override;
-  /// As registry::Tags::list; `without_quorum` as above. To a node of an older release an unknown repository is one
+  /// As registry::Tags::list; `without_quorum` as above. To Uber Kraken's build-index an unknown repository is one
   /// without tags.
   net::Task<registry::Page> tags(Repository repository, std::string after, std::size_t count, bool without_quorum);
-  /// kUnsupported: from a node of an older release.
+  /// kUnsupported: from Uber Kraken's build-index.
   net::Task<registry::Page> catalog(std::string after, std::size_t count);
-  /// What type the manifest was pushed as. kNotFound: not to this repository. kUnsupported: from a node of an older
-  /// release.
+  /// What type the manifest was pushed as. kNotFound: not to this repository. kUnsupported: from Uber Kraken's
+  /// build-index.
   net::Task<std::string> manifest_type(Repository repository, Digest digest);
   /// As in NodeHealth.
   MonotonicTime heard() const { return requests_.health().heard(); }
@@ -128,7 +128,7 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
   net::Task<void> build_index_ready();
   net::Task<void> tracker_ready();
   /// Says to one node, the same one while it answers, that this agent runs, and gives its answer
-  /// (src/tracker/agents.h). kNotFound: one of an earlier release does not listen.
+  /// (src/tracker/agents.h). kNotFound: Uber Kraken's trackers lack this route.
   net::Task<std::string> tell(std::string presence, std::size_t key);
   /// A request of src/access/review.h or src/preheat/protocol.h. kNotFound: the node does not serve that path.
   /// Without a key it goes to the node of `tell`.

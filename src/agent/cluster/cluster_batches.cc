@@ -92,7 +92,7 @@ net::Task<void> Cluster::announce_batch(PeerInfo self, std::span<const Seed> see
                        .key = seeds.front().digest.prefix()};
   KR_CO_TRY(const auto answer, co_await requests_.send(*hosts_.trackers, std::move(question)));
   if (answer.status == 200) co_return Result<>{};
-  // Earlier releases and Uber Kraken take one blob at a time.
+  // Uber Kraken's trackers take one blob at a time.
   for (const Seed& seed : seeds) {
     const auto reply = co_await announce(seed.infohash, seed.digest, self, {.repository = seed.repository});
     if (!reply && (reply.error().code == Code::kUnavailable || reply.error().code == Code::kCancelled))

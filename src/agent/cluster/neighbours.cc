@@ -33,8 +33,7 @@ net::Task<p2p::AnnounceReply> Neighbours::announce(InfoHash infohash, Digest dig
     found = co_await cluster_.announce(infohash, digest, std::move(self), std::move(claim));
   KR_CO_TRY(p2p::AnnounceReply reply, std::move(found));
   if (!reply.capability.empty()) outage_.note_pull(ns);
-  // Agents of an older version tell 127.0.0.1 where their configuration does not name their address: it would be this
-  // host.
+  // Uber Kraken's trackers hand out any address that a peer has announced. A loopback address would be this host.
   if (is_reachable) std::erase_if(reply.peers, [](const PeerInfo& peer) { return net::is_loopback(peer.ip); });
   co_return reply;
 }

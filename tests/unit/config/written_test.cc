@@ -123,7 +123,7 @@ TEST_F(Written, AQuoteThatIsNotClosedOnItsLine) {
     const auto loaded = load(head + "  path: " + quote + "/srv/metadata\nblobs:\n  path: /srv/blobs\n");
     EXPECT_THAT(loaded.doubts, ElementsAre(HasSubstr("node.yaml:6: the quote that opens on line 6 is never closed")))
         << quote;
-    EXPECT_THAT(loaded.config.metadata.path, HasSubstr("/srv/metadata blobs:")) << "as the first release took it";
+    EXPECT_THAT(loaded.config.metadata.path, HasSubstr("/srv/metadata blobs:")) << "as it is written";
   }
   EXPECT_THAT(load(head + "  path: \"/srv/a\nblobs:\n  path: /srv/b\"\n").doubts,
               ElementsAre(HasSubstr("opens on line 6 closes on line 8")));
@@ -186,7 +186,7 @@ TEST_F(Written, VariablesAndCommandsOfAShell) {
 
 TEST_F(Written, ATildeIsAFoldersNameAndNobodyMeansThat) {
   const auto loaded = load("blobs: {path: ~/blobs}\n");
-  EXPECT_EQ(loaded.config.blobs.path, "~/blobs") << "where the first release has put them";
+  EXPECT_EQ(loaded.config.blobs.path, "~/blobs") << "where the blobs may already be";
   EXPECT_THAT(loaded.doubts, ElementsAre(HasSubstr("~ is not expanded")));
   EXPECT_EQ(good("blobs: {path: ~}\n").blobs.path, NodeConfig{}.blobs.path);
 }

@@ -173,7 +173,7 @@ TEST(Agent, HasTheClustersCatalog) {
   EXPECT_EQ(page.status, 200);
   EXPECT_EQ(page.body, "{\"repositories\":[\"a\",\"b\"]}\n");
   EXPECT_EQ(page.headers.get("Link"), "</v2/_catalog?n=2&last=b>; rel=\"next\"");
-  cluster.is_old = true;
+  cluster.is_stock = true;
   EXPECT_EQ(agent.registry(kGet, "/v2/_catalog").status, 405);
   EXPECT_EQ(agent.registry(kGet, "/v2/library/absent/tags/list").status, 200);
 }

@@ -37,10 +37,10 @@ struct FakeCluster {
       return exchange.reply(200, {}, fmt::format(R"({{"Links":{{"next":"","self":""}},"size":2,"result":{}}})", known ? R"(["v2","v1","v3"])" : "null"));
     });
     router.add(kGet, "/v2/<name...>/tags/list", [this](http::Exchange& exchange) {
-      return exchange.reply(exchange.param(0) == "library/untagged" ? 200 : 404, is_old ? http::Headers{} : registry::base_headers(), "");
+      return exchange.reply(exchange.param(0) == "library/untagged" ? 200 : 404, is_stock ? http::Headers{} : registry::base_headers(), "");
     });
     router.add(kGet, "/v2/_catalog", [this](http::Exchange& exchange) {
-      if (is_old) return exchange.reply(404);
+      if (is_stock) return exchange.reply(404);
       const http::Headers link{{"Link", "</v2/_catalog?n=2&last=b>; rel=\"next\""}};
       return exchange.reply(200, link, R"({"repositories":["a","b"]})");
     });
@@ -193,7 +193,7 @@ struct FakeCluster {
   std::atomic<int> type_reads{0};
   std::atomic<bool> lost{false};  // the nodes have records of blobs, and the files are gone
   std::string last_list;          // the request for tags
-  std::atomic<bool> is_old{false};  // nodes of the first release, whose build-index answers nothing of the registry's
+  std::atomic<bool> is_stock{false};  // Uber Kraken's build-index, which answers nothing of the registry's
   std::atomic<int> pending{0};
   std::atomic<bool> origin_is_a_peer{true};
   std::atomic<bool> asks_who_comes{false};

@@ -201,7 +201,7 @@ TEST_F(StorageTest, OnlyAMarkOfThisBootMakesAStopClean) {
   EXPECT_EQ(file::read_all(mark, 1000).value(), boot);
   open();
   EXPECT_EQ(storage->complete().size(), 1U);
-  // A mark of another boot, and one without a boot's id, as version 1 wrote it: whole, but to be verified.
+  // A mark of another boot, and one without a boot's id: whole, but to be verified.
   for (const char* other : {"0e6d6a4c-5b1e-4f5e-9d3c-0f5d2b1c7a11\n", "\n"}) {
     storage.reset();
     ASSERT_TRUE(file::replace(mark, other));
