@@ -4,7 +4,6 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
-#include "src/admin/health/problems.h"
 #include "tools/credentials.h"
 #include "tools/image_names.h"
 

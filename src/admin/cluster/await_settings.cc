@@ -22,8 +22,8 @@ net::Task<RightsState> confirm_here(const StatusDeps& cluster, std::string prefi
 
 }  // namespace
 
-// Nodes confirm in two ways. For rights they respond at once with a checksum of what they enforce, so they are
-// asked again. For a policy they respond, without a checksum, once they have caught up.
+// Nodes confirm in two ways. For rights they respond at once with a checksum of what they enforce, so they are asked
+// again. For a policy they respond, without a checksum, once they have caught up.
 net::Task<Strings> wait_until_applied(const StatusDeps& cluster, std::string prefix) {
   const bool is_rights = prefix.starts_with(metadata::kRightsPrefix);
   std::set<std::string> behind{cluster.self};

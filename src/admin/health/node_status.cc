@@ -153,7 +153,7 @@ void add_backlogs(NodeStatus& node, const StatusDeps& deps, const Condition& con
 }
 
 /// How many more nodes may fail before a shard loses its quorum, a blob its last replica, or a push its write quorum.
-std::ptrdiff_t failure_tolerance(const NodeStatus& node, const StatusDeps& deps) {
+std::uint64_t failure_tolerance(const NodeStatus& node, const StatusDeps& deps) {
   std::set<std::string> usable;
   if (node.ready) usable.insert(deps.self);
   for (const PeerStatus& peer : node.peers)
@@ -169,7 +169,7 @@ std::ptrdiff_t failure_tolerance(const NodeStatus& node, const StatusDeps& deps)
   for (const ShardView& shard : node.shards)
     tolerance =
         std::min(tolerance, std::ranges::count_if(shard.voters, is_usable) - (std::ssize(shard.voters) / 2 + 1));
-  return std::max<std::ptrdiff_t>(tolerance, 0);
+  return static_cast<std::uint64_t>(std::max<std::ptrdiff_t>(tolerance, 0));
 }
 
 std::vector<Problem> current_problems(const NodeStatus& node, const StatusDeps& deps, const Condition& condition) {

@@ -218,7 +218,7 @@ TEST_F(Written, EveryEncodingAndLineEnd) {
     EXPECT_EQ(good(bytes).blobs.path, "/b\xC3\xBC\xF0\x9F\x90\x99") << testing::PrintToString(bytes.substr(0, 12));
 
   const auto latin = load("# f\xFCr alle\nblobs: {path: /b\xFC}\n");
-  EXPECT_EQ(latin.config.blobs.path, "/b\xFC") << "the folder's name as the first release has made it";
+  EXPECT_EQ(latin.config.blobs.path, "/b\xFC") << "the folder's name as it is written";
   EXPECT_THAT(latin.doubts, ElementsAre(HasSubstr("node.yaml:2: blobs.path is not valid UTF-8")));
   EXPECT_EQ(good("# f\xFCr alle\nblobs: {path: /b}\n").blobs.path, "/b");
 }

@@ -46,7 +46,7 @@ TEST(StatusMessages, AMissingOrMistypedFieldIsAnError) {
 
 TEST(StatusMessages, MissingTrafficIsUnknownNotHealthy) {
   NodeStatus node = recorded_node();
-  const auto state = [&] { return cluster_status({node}, 1, 1, {}).health->state; };
+  const auto state = [&] { return cluster_status({node}, 1, 1, {}).health.state; };
   json without_traffic = recorded()["node"];
   without_traffic.erase("traffic");
   EXPECT_FALSE(parse_message<NodeStatus>(without_traffic.dump()));
