@@ -370,7 +370,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(cluster.token, {Kind::kSecret, "Value shared by all nodes of a cluster, which keeps two clusters from merging by accident.", "two clusters can reach each other"});
   KR_OPTION(hashring.max_replica, number(1, 16, "Number of replicas of each blob, capped at the number of nodes.", "disk space is scarce; 2 uses a third less than 3 and survives the loss of one disk"));
   KR_OPTION(hashring.hash, choice({"murmur3", "sha256", "md5"}, "Hash function for weighted rendezvous hashing. Must match on all nodes and never change."));
-  KR_OPTION(metainfogen.piece_lengths, {Kind::kPieceLengths, "Piece length by minimum blob size. Must match on all nodes, or swarms split. Until an upgrade is finished, the default is that of the previous release. Existing blobs keep their piece length.", "Uber Kraken agents in the swarm use a different table"});
+  KR_OPTION(metainfogen.piece_lengths, {Kind::kPieceLengths, "Piece length by minimum blob size. Must match on all nodes, or swarms split. Existing blobs keep their piece length.", "Uber Kraken agents in the swarm use a different table"});
   KR_OPTION(raft.port, port("Port for Raft messages and snapshots between nodes."));
   KR_OPTION(raft.shards, number(1, 4096, "Number of Raft groups that hold the metadata. Must be a power of two; fixed when the cluster is created.", "the cluster will have more than 12 nodes; use 512"));
   KR_OPTION(raft.beat, time(kMillisecond, 10 * kSecond, "Raft heartbeat interval."));
@@ -406,7 +406,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(blobs.scrub_period, time(kSecond, kAny, "Time within which a node hashes each of its blob files, and replaces the corrupt ones. It sets the pace of the reads."));
   KR_OPTION(blobs.scrub_records_per_second, number(1, 10'000'000, "Limit on metadata records that a scrub reads per second.", "scrubs increase request latency"));
   KR_OPTION(gc.disabled, boolean("Pause [garbage collection](../guides/garbage-collection.md). Unreferenced and deleted blobs stay on disk until it is enabled again.", "data must be preserved, as during an investigation"));
-  KR_OPTION(gc.cache_expiry, time(0, 3650 * 24 * kHour, "Forget a [cached image](../guides/pull-through-cache.md#expiry) that nobody has pulled for this long. 0 is 30 days, or never in a cluster created before 0.5.0."));
+  KR_OPTION(gc.cache_expiry, time(0, 3650 * 24 * kHour, "Forget a [cached image](../guides/pull-through-cache.md#expiry) that nobody has pulled for this long. 0 is the cluster's stored default of 30 days, or never if it has none; `kraken cache status` shows which."));
   KR_OPTION(gc.cache_expiry_disabled, boolean("Keep the metadata of all cached images, also once their layers are evicted."));
   KR_OPTION(gc.scanners, list("Users, robots (`robot:NAME`) or User-Agent products (`trivy`) whose reads from a node do not [count as pulls](../guides/retention.md#pull-tracking)."));
   KR_OPTION(gc.history, time(kSecond, 3650 * 24 * kHour, "How long a tag's earlier values are kept. Below 30 days it also limits how long deletes are remembered, so it must exceed a replica's longest outage."));
@@ -439,17 +439,16 @@ std::vector<Option<NodeConfig>> make_node_options() {
                                                        "to: [user:alice], may: [pull, push]}`. Rules are additive. With no rules, "
                                                        "authenticated users may pull, push and overwrite, agents may pull, and anonymous "
                                                        "requests are denied. Must match on all nodes."}));
-  KR_OPTION(access.pattern_admin, reloads(choice({"auto", "team", "preheat"}, "What `admin` on a pattern in `access.rules` allows. `team` makes a [team administrator](../guides/teams.md#team-administrators); `preheat` allows only preheating. `auto` is `team`, except in a cluster that was [upgraded](../operations/upgrade.md) past version 5 without running at it. Must match on all nodes.")));
   KR_OPTION(access.issuers, reloads({Kind::kIssuers, "Trusted JWT issuers, as `{issuer, audience, claims}`; see [authentication](../guides/authentication.md). Must match on all nodes."}));
   KR_OPTION(access.audit.file, reloads(path("Audit log file. Every write, denied request and failed login is logged as a JSON line before the "
                                             "response is sent. If empty, there is no audit log.")));
   KR_OPTION(access.audit.required, reloads(boolean("Also log each write before it is carried out, and reject it with 503 if that fails.")));
   KR_OPTION(access.realm, text("URL where clients fetch bearer tokens. If empty, `/token` on the requested host.", "a proxy in front of the nodes terminates TLS; for example `https://registry.example.com/token`"));
   KR_OPTION(p2p.encryption, choice({"on", "off"}, "Require mutual [TLS](../guides/tls.md) for peer-to-peer transfers. Enable it on all agents before the nodes.", "the network is not trusted"));
-  KR_OPTION(p2p.access, reloads(choice({"on", "off"}, "With authentication enabled, serve pieces only to peers that present a capability for the blob; see [authorization](../guides/authorization.md). With `off`, any peer can download private images. Agents apply a change within 30 seconds. Must match on all nodes.", "the swarm includes Uber Kraken agents, or older agents without capabilities")));
+  KR_OPTION(p2p.access, reloads(choice({"on", "off"}, "With authentication enabled, serve pieces only to peers that present a capability for the blob; see [authorization](../guides/authorization.md). With `off`, any peer can download private images. Agents apply a change within 30 seconds. Must match on all nodes.", "the swarm includes Uber Kraken agents")));
   KR_OPTION(install.package, reloads(text("Digest of the Debian package in the repository `kraken/dist` that `GET /install` installs, and serves without authentication. The [deployment scripts](../start/ssh.md) set it. If empty, `/install` returns 404.")));
   KR_OPTION(install.defaults, reloads(list("Defaults for the variables of the `/install` script, as `NAME=value`. They are public. The deployment scripts set them.")));
-  KR_OPTION(enrollment.certificate_lifetime_max, time(0, 36500 * 24 * kHour, "The longest lifetime of any agent certificate that you have issued. If set, a revocation of an agent's name lasts exactly this long, and at least seven days.", "you issue agent certificates by hand, or revoked many hosts before 0.5.0"));
+  KR_OPTION(enrollment.certificate_lifetime_max, time(0, 36500 * 24 * kHour, "The longest lifetime of any agent certificate that you have issued. If set, a revocation of an agent's name lasts exactly this long, and at least seven days.", "you issue agent certificates by hand, or have many revocations that never expire"));
   KR_OPTION(enrollment.grace, time(0, 365 * 24 * kHour, "How long after its certificate has expired an agent may still [renew it](../guides/agent-enrollment.md). An expired certificate is accepted for nothing else."));
   KR_OPTION(admin.port, port("Port for health checks, metrics, status and the admin API."));
   KR_OPTION(backends, {Kind::kBackends, "[Storage backends](../guides/backends.md) that receive pushed content and supply content the cluster lacks. The first entry whose `namespace` matches the repository applies. Must match on all nodes.", "images must outlive the cluster, or you need a pull-through cache"});

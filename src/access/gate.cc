@@ -52,7 +52,7 @@ Caller read_caller(const Operation& operation) {
 }
 
 /// Completes a token that is given for another one.
-Gate::Login exchanged(const Token& proof, Token token, bool gives_credential) {
+Gate::Login exchanged(const Token& proof, Token token) {
   const WallTime now = system_clock().wall();
   token.lists_catalog = proof.lists_catalog;
   token.issuer = proof.issuer;
@@ -66,7 +66,7 @@ Gate::Login exchanged(const Token& proof, Token token, bool gives_credential) {
   Gate::Login login{.token = token, .refusal = std::nullopt};
   token.scopes.clear();
   token.is_login = true;
-  if (gives_credential && !proof.outlasts_login) login.credential = std::move(token);
+  if (!proof.outlasts_login) login.credential = std::move(token);
   return login;
 }
 
@@ -140,16 +140,7 @@ void Gate::share(Directory directory) {
 }
 
 Result<Gate::Policy> Gate::make_policy(const config::Access& access) const {
-  KR_TRY(Policy policy, make_policy(access, access.pattern_admin != "preheat"));
-  if (access.pattern_admin == "auto" && config::has_pattern_admin(access.rules)) {
-    KR_TRY(Policy before_teams, make_policy(access, false));
-    policy.before_teams = std::make_shared<const Policy>(std::move(before_teams));
-  }
-  return policy;
-}
-
-Result<Gate::Policy> Gate::make_policy(const config::Access& access, bool has_team_admins) const {
-  auto all = has_team_admins ? access.rules : config::with_preheat_for_pattern_admin(access.rules);
+  auto all = access.rules;
   all.insert(all.end(), directory_.rules().begin(), directory_.rules().end());
   if (all.empty() && !directory_.has_only_rules()) all = rules_without_any();
   KR_TRY(Rules rules, Rules::make(std::move(all), directory_.groups(), access.issuers));
@@ -165,10 +156,8 @@ void Gate::publish(Policy policy) {
 }
 
 std::shared_ptr<const Gate::Policy> Gate::policy() const {
-  std::unique_lock lock(mutex_);
-  auto current = policy_;
-  lock.unlock();
-  return current && current->before_teams && !had_teams() ? current->before_teams : current;
+  const std::scoped_lock lock(mutex_);
+  return policy_;
 }
 
 void Gate::refresh() {
@@ -396,7 +385,7 @@ net::Task<Gate::Login> Gate::log_in(const Operation& operation, std::string logi
   if (!caller.robot_secret.empty()) token.mark = caller.robot_secret;
   if (caller.until) token.until = std::min(token.until, *caller.until);
   if (!caller.token) co_return Login{.token = std::move(token), .refusal = std::nullopt};
-  co_return exchanged(*caller.token, std::move(token), accepts_logins());
+  co_return exchanged(*caller.token, std::move(token));
 }
 
 }  // namespace kraken::access

@@ -27,9 +27,8 @@ net::Task<Directory::Settings> settings_of(Shared deps) {
   return deps->metadata->settings().list(metadata::kRightsPrefix);
 }
 
-net::Task<Saved> behind(Shared deps, bool revokes_certificate = false) {
-  KR_CO_TRY(const Strings nodes,
-            co_await wait_until_applied(*deps->cluster, std::string(metadata::kRightsPrefix), revokes_certificate));
+net::Task<Saved> behind(Shared deps) {
+  KR_CO_TRY(const Strings nodes, co_await wait_until_applied(*deps->cluster, std::string(metadata::kRightsPrefix)));
   co_return Saved{nodes};
 }
 
@@ -119,7 +118,7 @@ net::Task<Saved> revoke_certificate(Shared deps, Permissions::Certificate reques
     co_return fail(Code::kInvalidArgument,
                    "specify a key, or a name of the form client/NAME, agent/NAME or node/LABEL");
   }
-  KR_CO_TRY(Saved answer, co_await behind(deps, true));
+  KR_CO_TRY(Saved answer, co_await behind(deps));
   if (!is_known)
     answer.warning = fmt::format("no {} is registered as {}; check the name with `kraken status`", role, label);
   if (!warning.empty()) answer.warning = warning;
@@ -201,8 +200,6 @@ Result<> check_owns_group(const RightsDeps& deps, const RequestHead& head, const
 net::Task<Saved> change_group(bool enters, Shared deps, const RequestHead& head, Permissions::Member request) {
   KR_CO_TRY(std::string setting, Directory::member(request.name, request.who));
   KR_CO_CHECK(check_owns_group(*deps, head, request.name));
-  if (request.who.starts_with(access::kRobotPrefix) || request.name.contains('/'))
-    KR_CO_CHECK(deps->metadata->require_version(6, "a robot in a group, or a group name with a slash"));
   KR_CO_TRY(const Directory::Settings before, co_await settings_of(deps));
   KR_CO_CHECK(co_await put(deps, setting, enters ? std::optional(std::string()) : std::nullopt));
   KR_CO_TRY(Saved answer, co_await behind(deps));
@@ -263,13 +260,9 @@ net::Task<Saved> grant(Shared deps, const RequestHead& head, Permissions::Rule r
   const bool is_robot = request.to.starts_with(access::kRobotPrefix);
   if (is_robot && std::ranges::count(rule.may, "admin") > 0)
     co_return fail(Code::kInvalidArgument, "a robot cannot have admin, with which it could renew its token");
-  if (is_robot || std::ranges::count(rule.may, "preheat") > 0)
-    KR_CO_CHECK(deps->metadata->require_version(6, "granting to a robot, or granting preheat"));
-  if (std::ranges::count(rule.may, "admin") > 0 && rule.repositories.front() != "**") {
-    if (!access::is_delegable(rule.repositories.front()))
-      co_return fail(Code::kInvalidArgument, "grant admin on 'PREFIX/**' or on '**'");
-    KR_CO_CHECK(deps->metadata->require_version(5, "granting admin on a pattern"));
-  }
+  if (std::ranges::count(rule.may, "admin") > 0 && rule.repositories.front() != "**" &&
+      !access::is_delegable(rule.repositories.front()))
+    co_return fail(Code::kInvalidArgument, "grant admin on 'PREFIX/**' or on '**'");
   KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
   const Directory directory = Directory::of(settings);
   if (!directory.has_only_rules()) KR_CO_CHECK(co_await keep_defaults(deps, implied_rules(*deps, directory)));
@@ -388,7 +381,7 @@ void add_rights_routes(http::Router& router, RightsDeps deps) {
     return fail(Code::kUnsupported, "authentication is disabled; set `access.enabled: true`");
   });
   serve(api::kPermissions.list, list);
-  serve(api::kPermissions.node_state, [](const Shared& all) { return RightsState{all->gate->shared_state(), true}; });
+  serve(api::kPermissions.node_state, [](const Shared& all) { return RightsState{all->gate->shared_state()}; });
   serve(api::kPermissions.explain, explain);
   serve(api::kPermissions.grant, grant);
   serve(api::kPermissions.revoke, revoke);

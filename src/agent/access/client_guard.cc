@@ -138,7 +138,6 @@ net::Task<Refusal> ClientGuard::check_pull_secret(Operation& operation) {
   access::SecretReview secret{
       .object = access::upstream_object(operation),
       .names_upstream = operation.mirror == Operation::Mirror::kUpstream && !operation.registry.empty()};
-  secret.names_other_registry = !secret.names_upstream;
   KR_CO_TRY(secret.repository, Repository::parse(operation.repository));
   if (secret.names_upstream) secret.secret = operation.headers.first("Authorization");
   KR_CO_TRY(const auto verdict, co_await secrets_.review(std::move(secret), operation.remote_address));
@@ -161,7 +160,7 @@ net::Task<Refusal> ClientGuard::check_permission(Operation& operation) {
     if (!deps_.peer_access.has_rights()) co_return std::nullopt;
     co_return fail(
         Code::kUnavailable,
-        "the nodes run a release that cannot check an agent's clients; upgrade them, or set agent.trusted_networks");
+        "the node does not check an agent's clients; enable `access` on all nodes, or set agent.trusted_networks");
   }
   KR_CO_CHECK(result);
   if (operation.route.need == Need::a_node() && !result->response) result->listable = {"**"};

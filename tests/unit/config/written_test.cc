@@ -123,7 +123,7 @@ TEST_F(Written, AQuoteThatIsNotClosedOnItsLine) {
     const auto loaded = load(head + "  path: " + quote + "/srv/metadata\nblobs:\n  path: /srv/blobs\n");
     EXPECT_THAT(loaded.doubts, ElementsAre(HasSubstr("node.yaml:6: the quote that opens on line 6 is never closed")))
         << quote;
-    EXPECT_THAT(loaded.config.metadata.path, HasSubstr("/srv/metadata blobs:")) << "as the first release took it";
+    EXPECT_THAT(loaded.config.metadata.path, HasSubstr("/srv/metadata blobs:")) << "as it is written";
   }
   EXPECT_THAT(load(head + "  path: \"/srv/a\nblobs:\n  path: /srv/b\"\n").doubts,
               ElementsAre(HasSubstr("opens on line 6 closes on line 8")));
@@ -186,7 +186,7 @@ TEST_F(Written, VariablesAndCommandsOfAShell) {
 
 TEST_F(Written, ATildeIsAFoldersNameAndNobodyMeansThat) {
   const auto loaded = load("blobs: {path: ~/blobs}\n");
-  EXPECT_EQ(loaded.config.blobs.path, "~/blobs") << "where the first release has put them";
+  EXPECT_EQ(loaded.config.blobs.path, "~/blobs") << "where the blobs may already be";
   EXPECT_THAT(loaded.doubts, ElementsAre(HasSubstr("~ is not expanded")));
   EXPECT_EQ(good("blobs: {path: ~}\n").blobs.path, NodeConfig{}.blobs.path);
 }
@@ -218,7 +218,7 @@ TEST_F(Written, EveryEncodingAndLineEnd) {
     EXPECT_EQ(good(bytes).blobs.path, "/b\xC3\xBC\xF0\x9F\x90\x99") << testing::PrintToString(bytes.substr(0, 12));
 
   const auto latin = load("# f\xFCr alle\nblobs: {path: /b\xFC}\n");
-  EXPECT_EQ(latin.config.blobs.path, "/b\xFC") << "the folder's name as the first release has made it";
+  EXPECT_EQ(latin.config.blobs.path, "/b\xFC") << "the folder's name as it is written";
   EXPECT_THAT(latin.doubts, ElementsAre(HasSubstr("node.yaml:2: blobs.path is not valid UTF-8")));
   EXPECT_EQ(good("# f\xFCr alle\nblobs: {path: /b}\n").blobs.path, "/b");
 }
