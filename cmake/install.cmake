@@ -19,6 +19,7 @@ install(FILES packaging/systemd/kraken-node.service packaging/systemd/kraken-age
 install(FILES packaging/sysusers.conf DESTINATION lib/sysusers.d RENAME kraken.conf)
 install(FILES config/examples/node.yaml config/examples/agent.yaml DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR})
+install(FILES CHANGELOG.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(FILES deploy/helm/files/alerts.yml deploy/monitoring/prometheus.yml DESTINATION share/kraken/monitoring)
 install(DIRECTORY deploy/monitoring/dashboards DESTINATION share/kraken/monitoring)
 
