@@ -51,8 +51,8 @@ KrakenAgentsFailing:
   fires: 6m
 KrakenPullsFailing:
   series:
-    kraken_pull_duration_seconds_count{kraken_role="agent", result="ok"}: 0+1000x40
-    kraken_pull_duration_seconds_count{kraken_role="agent", result="failed"}: 0+9x20 192+12x20
+    kraken_client_requests_total{kraken_role="agent", operation="pull", result="ok"}: 0+1000x40
+    kraken_client_requests_total{kraken_role="agent", operation="pull", result="failed"}: 0+9x20 192+12x20
   quiet: [20m]
   fires: 32m
 KrakenCertificateExpiring:

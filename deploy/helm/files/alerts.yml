@@ -50,14 +50,11 @@ groups:
           summary: Clients' requests keep failing ({{ $labels.code }}).
           description: Run `kraken status` for the commonest error.
 
-      # Also covers agents that cannot report to a node. Those before 0.4.0 have only the second metric.
+      # Also covers agents that cannot report to a node.
       - alert: KrakenPullsFailing
         expr: |
           sum by (kraken_cluster) (rate(kraken_client_requests_total{operation="pull", result="failed"}[5m]))
             / sum by (kraken_cluster) (rate(kraken_client_requests_total{operation="pull", result!="client_error"}[5m])) > 0.01
-          or
-          sum by (kraken_cluster) (rate(kraken_pull_duration_seconds_count{result="failed"}[5m]))
-            / sum by (kraken_cluster) (rate(kraken_pull_duration_seconds_count[5m])) > 0.01
         for: 5m
         labels: {severity: page}
         annotations:
