@@ -25,8 +25,12 @@ Facts::Facts(const std::string& report) {
 
 std::string Facts::get(const std::string& name) const { return values_.contains(name) ? values_.at(name) : ""; }
 
+std::string Facts::running_release() const {
+  if (self_.up) return self_.version;
+  return is_running() ? get("version") : "";
+}
+
 std::vector<std::string> obstacles(const Goal& goal, const HostGoal& host, const Facts& facts, bool is_node) {
-  const bool needs_debian = is_before_0_4(goal.version);
   constexpr long long kFreeMegabytesMin = 2048;  // the default reserves and ballast, and the package
   std::vector<std::string> found;
   const auto add = [&](const std::string& text) { found.push_back(host.host + ": " + text); };
@@ -37,9 +41,9 @@ std::vector<std::string> obstacles(const Goal& goal, const HostGoal& host, const
     return found;
   }
   if (facts.get("systemd") != "yes" || facts.get("architecture") != goal.architecture ||
-      ::strverscmp(facts.get("glibc").c_str(), needs_debian ? "2.36" : "2.34") < 0)
-    add(fmt::format("the package requires {} on {} with systemd, but the host runs {}",
-                    needs_debian ? "Debian 12" : "glibc 2.34 or later", goal.architecture, facts.get("os")));
+      ::strverscmp(facts.get("glibc").c_str(), "2.34") < 0)
+    add(fmt::format("the package requires glibc 2.34 or later on {} with systemd, but the host runs {}",
+                    goal.architecture, facts.get("os")));
   std::ranges::for_each(facts.problems(), add);
   for (const int port : host.ports)
     if (const std::string holder = facts.get(fmt::format("port_{}", port)); !holder.empty())

@@ -22,6 +22,8 @@ class Facts {
   /// The node's `kraken status -o json`, and its own row in it. That is not `up` if it does not respond.
   const admin::ClusterStatus& status() const { return status_; }
   const admin::NodeStatus& self() const { return self_; }
+  /// What the node says, or the installed version if it does not respond. Empty if it is stopped.
+  std::string running_release() const;
 
  private:
   std::map<std::string, std::string> values_;

@@ -1,6 +1,7 @@
 #pragma once
 // What the hosts should run: written by `config from-env` as goal.json, read by `rollout next`.
 
+#include <cstring>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -26,25 +27,16 @@ struct Goal {
   std::map<std::string, std::string> members;  // label to host, also of nodes that this run does not deploy
   std::vector<HostGoal> nodes;
   std::vector<HostGoal> agents;
+  std::string ssh = "ssh";  // with the site's options, for commands that the operator is told to run
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Goal, version, architecture, package, ca, members, nodes, agents)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Goal, version, architecture, package, ca, members, nodes, agents, ssh)
 
-/// Releases before 0.3.0 all have this version. They cannot reload a hashstate.
-inline bool is_early_release(std::string_view version) { return version.starts_with("0.1.0"); }
+/// Whether it is 0.6.0 or later. Only such nodes can be deployed, or share a cluster with this release.
+inline bool is_supported_release(const std::string& release) { return ::strverscmp(release.c_str(), "0.6") >= 0; }
 
-/// These reject the settings that 0.4.0 added.
-inline bool is_before_0_4(std::string_view version) { return is_early_release(version) || version.starts_with("0.3."); }
-
-inline bool is_before_0_6(std::string_view version) {
-  return is_before_0_4(version) || version.starts_with("0.4.") || version.starts_with("0.5.");
-}
-
-/// True for a release that this binary does not know.
+/// Whether deploying the release is possible at that cluster version. True for one that this binary does not know.
 inline bool supports_cluster_version(std::string_view release, std::uint32_t cluster_version) {
-  if (is_early_release(release)) return cluster_version <= 2;
-  if (release.starts_with("0.3.")) return cluster_version <= 3;
-  if (release.starts_with("0.4.")) return cluster_version <= 4;
-  return !release.starts_with("0.5.") || cluster_version <= 5;
+  return !release.starts_with("0.6.") || cluster_version < 7;
 }
 
 }  // namespace kraken::tools::deploy

@@ -52,6 +52,7 @@ class NodePlanner {
     std::vector<std::string> errors = conflicts();
     for (const HostGoal& node : goal_.nodes)
       std::ranges::move(obstacles(goal_, node, of(node), true), std::back_inserter(errors));
+    if (std::string order = order_to_stop(); !order.empty()) errors.push_back(std::move(order));
     if (!errors.empty() && are_only_unreachable(errors.size())) return Plan{{}, {}, errors};
     if (!errors.empty()) return fail(Code::kConflict, "{}", fmt::join(errors, "\n"));
 
@@ -67,29 +68,21 @@ class NodePlanner {
         continue;
       }
       // A restart brings the files along, but must wait until a replacement has been found at its new address.
-      const bool reloads = has_old_files && can_reload(node) && (!is_stale || !replacements_.empty());
-      if (reloads) reload.push_back(&node);
-      if (is_stale || (has_old_files && !reloads)) restart.push_back(&node);
+      if (has_old_files && (!is_stale || !replacements_.empty())) reload.push_back(&node);
+      if (is_stale) restart.push_back(&node);
     }
     std::ranges::sort(restart, {}, [this](const HostGoal* node) { return std::pair(is_ready(*node), node); });
 
-    // A new cluster forms only once all its nodes run, and starting a stopped node endangers no quorum.
+    // A new cluster forms, and stored data is upgraded, only once all nodes run. Starting a node endangers no quorum.
     if (!install.empty()) add("install", install);
     if (!start.empty()) add("start", start);
     for (const HostGoal* node : reload) add("reload", {node});
-    const auto for_address = [this](const HostGoal* node) {
-      return has_moved() && !can_reload(*node) && of(*node).get("files") != node->files;
-    };
-    for (const HostGoal* node : restart)
-      if (for_address(node))
-        add("restart", {node}, unready(node, replacements_.front())).description += " (writes may pause)";
     for (const HostGoal* node : replacements_) {
       Step& step = add("admit:" + node->label, {witness_},
                        has_connected(*node) ? "" : node->label + " has not reached the cluster");
       step.description = fmt::format("{}: replace the lost node with {}", node->label, node->host);
     }
-    for (const HostGoal* node : restart)
-      if (!for_address(node)) add("restart", {node}, blocks_restart(*node));
+    for (const HostGoal* node : restart) add("restart", {node}, blocks_restart(*node));
     if (plan_.steps.empty()) plan_.waits_for = unfinished();
     return plan_;
   }
@@ -97,7 +90,23 @@ class NodePlanner {
  private:
   const Facts& of(const HostGoal& node) const { return facts_.at(node.host); }
   bool is_ready(const HostGoal& node) const { return of(node).self().ready; }
-  bool can_reload(const HostGoal& node) const { return !is_early_release(of(node).self().version); }
+
+  /// Empty unless nodes run that cannot be replaced one at a time.
+  std::string order_to_stop() const {
+    std::vector<std::string> labels;
+    for (const HostGoal& node : goal_.nodes)
+      if (const std::string release = of(node).running_release(); !release.empty() && !is_supported_release(release))
+        labels.push_back(node.label);
+    if (labels.empty()) return "";
+    std::string text = fmt::format(
+        "a release before 0.6.0 runs on {}, and cannot share a cluster with this one. Nothing was changed. Read "
+        "docs/operations/upgrade.md, stop all nodes, and deploy again:",
+        fmt::join(labels, ", "));
+    for (const auto& [label, host] : goal_.members)
+      text += fmt::format("\n  {} {} {}systemctl stop kraken-node", goal_.ssh, host,
+                          goal_.ssh.ends_with(" -l root") ? "" : "sudo ");
+    return text;
+  }
 
   /// Whether that many members, a minority, cannot be reached, and the others need no step. Agents can then go ahead.
   bool are_only_unreachable(std::size_t count) const {
@@ -120,16 +129,10 @@ class NodePlanner {
     return ring_epoch(facts) == 0 && facts.self().incarnation != ring_.at(node.label).incarnation;
   }
 
-  /// Whether the witness has seen the replacement. Before 0.4.0 that shows only as its refusal of the connection.
+  /// Whether the witness has seen the replacement.
   bool has_connected(const HostGoal& node) const {
-    if (const auto& claimed = of(*witness_).self().ring.claimed) return std::ranges::count(*claimed, node.label) > 0;
-    return std::ranges::any_of(of(node).self().peers, [this](const admin::PeerStatus& peer) {
-      return peer.label == witness_->label && !peer.refused.empty();
-    });
-  }
-
-  bool has_moved() const {
-    return !replacements_.empty() && ring_.at(replacements_.front()->label).host != replacements_.front()->host;
+    const auto& claimed = of(*witness_).self().ring.claimed;
+    return claimed && std::ranges::count(*claimed, node.label) > 0;
   }
 
   Step& add(const std::string& action, const HostGoals& hosts, const std::string& waits_for = "") {
@@ -162,17 +165,16 @@ class NodePlanner {
       found.push_back(fmt::format(
           "{} nodes would be removed or replaced at once; change one at a time, or see docs/operations/quorum-loss.md",
           lost));
-    if (const auto version = status.rollout ? status.rollout->version : 1U;
-        !supports_cluster_version(goal_.version, version))
+    if (status.rollout && !supports_cluster_version(goal_.version, status.rollout->version))
       found.push_back(fmt::format("{} does not support cluster version {}, so the cluster cannot go back to it",
-                                  goal_.version, version));
+                                  goal_.version, status.rollout->version));
     return found;
   }
 
-  std::string unready(const HostGoal* except = nullptr, const HostGoal* also_except = nullptr) const {
+  std::string unready(const HostGoal* except = nullptr) const {
     for (const HostGoal& node : goal_.nodes) {
       const bool is_joining = except != nullptr && witness_ != nullptr && !ring_.contains(node.label);
-      if (&node != except && &node != also_except && !is_joining && !is_ready(node))
+      if (&node != except && !is_joining && !is_ready(node))
         return fmt::format("{}: {}", node.label,
                            of(node).self().up ? of(node).self().not_ready : "it does not respond to `kraken status`");
     }

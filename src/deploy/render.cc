@@ -34,11 +34,19 @@ Result<> write_output(const fs::path& path, const std::string& content) {
   return file::replace(path, content, 0600);
 }
 
+Result<> check_release(const std::string& release) {
+  if (is_supported_release(release)) return {};
+  return fail(Code::kInvalidArgument,
+              "KRAKEN_VERSION names a release before 0.6.0, which cannot be deployed; unset it");
+}
+
 class Renderer {
  public:
   Renderer(const Site& site, const fs::path& out) : site_(site), out_(out), pki_(out / "pki") {
     goal_.members = site.nodes;
     for (const auto& [label, host] : site.nodes) hosts_.push_back(host);
+    if (!site.text("SSH_OPTS").empty()) goal_.ssh += " " + site.text("SSH_OPTS");
+    if (!site.text("SSH_USER").empty()) goal_.ssh += " -l " + site.text("SSH_USER");
   }
 
   Result<Goal> run(const fs::path& packages) {
@@ -60,6 +68,7 @@ class Renderer {
     std::string wanted = site_.text("KRAKEN_VERSION");
     if (wanted.empty() || wanted == "latest") wanted = build_version();
     if (wanted.starts_with('v')) wanted.erase(0, 1);
+    if (wanted.contains('.')) KR_CHECK(check_release(wanted));  // otherwise it is a commit
     fs::path best;
     std::error_code ec;
     for (const auto& entry : fs::directory_iterator(directory, ec)) {
@@ -74,6 +83,7 @@ class Renderer {
                   directory.string(), wanted);
     const std::string name = best.stem().string().substr(std::string_view("kraken_").size());
     goal_.version = name.substr(0, name.rfind('_'));
+    KR_CHECK(check_release(goal_.version));
     goal_.architecture = name.substr(name.rfind('_') + 1);
     KR_TRY(const std::string package, read_input(best));
     goal_.package = Digest::of(package).hex();
@@ -120,8 +130,6 @@ class Renderer {
     return {};
   }
 
-  bool unpacks_images() const { return site_.flag("UNPACK_IMAGES") && !is_before_0_6(goal_.version); }
-
   /// What the cluster tells its agents and their installers.
   void add_agent_settings(json& node) const {
     node["registry"]["names"] = names_;
@@ -130,7 +138,7 @@ class Renderer {
     if (goal_.package.empty()) return;
     json& defaults = node["install"]["defaults"];
     defaults.push_back(fmt::format("CONFIGURE_RUNTIMES={}", site_.flag("CONFIGURE_RUNTIMES")));
-    if (unpacks_images()) defaults.push_back("UNPACK_IMAGES=true");
+    if (site_.flag("UNPACK_IMAGES")) defaults.push_back("UNPACK_IMAGES=true");
     for (const char* name :
          {"CACHE_SIZE", "CACHE_RESERVE", "AGENT_REGISTRY_PORT", "AGENT_PEER_PORT", "AGENT_SERVER_PORT"})
       if (!site_.text(name).empty()) defaults.push_back(fmt::format("{}={}", name, site_.text(name)));
@@ -147,10 +155,8 @@ class Renderer {
     out["protect"].push_back({{"repositories", {node::kPackageRepository}}, {"tags", ".*"}, {"from", {"delete"}}});
     out["tls"] = tls_settings("/etc/kraken/tls");
     if (const auto proxies = site_.list("TRUSTED_PROXIES"); !proxies.empty()) out["http"]["trusted_proxies"] = proxies;
-    if (!is_early_release(goal_.version)) {
-      out["backup"]["to"] = site_.text("BACKUP_DIR").empty() ? "/var/backups/kraken" : site_.text("BACKUP_DIR");
-      if (site_.flag("AUTO_BACKUP")) out["backup"]["schedule"] = site_.text("BACKUP_SCHEDULE");
-    }
+    out["backup"]["to"] = site_.text("BACKUP_DIR").empty() ? "/var/backups/kraken" : site_.text("BACKUP_DIR");
+    if (site_.flag("AUTO_BACKUP")) out["backup"]["schedule"] = site_.text("BACKUP_SCHEDULE");
     if (!site_.text("CERT_PATH").empty()) {
       out["tls"]["server"]["cert"]["path"] = "/etc/kraken/tls/registry.crt";
       out["tls"]["server"]["key"]["path"] = "/etc/kraken/tls/registry.key";
@@ -188,9 +194,8 @@ class Renderer {
     json reloadable;
     for (const auto& [member, address] : site_.nodes)
       reloadable["hashstate"][address] = {{"label", member}, {"weight", 100}};
-    if (!goal_.package.empty() && !is_early_release(goal_.version))
-      reloadable["install"]["package"] = "sha256:" + goal_.package;
-    if (!is_before_0_4(goal_.version)) add_agent_settings(reloadable);
+    if (!goal_.package.empty()) reloadable["install"]["package"] = "sha256:" + goal_.package;
+    add_agent_settings(reloadable);
     KR_TRY(FileSet files, node_credentials(label, host));
     KR_TRY(HostGoal goal, write_host("node", host, node_settings(label), reloadable, std::move(files)));
     KR_TRY(const auto loaded, config::load_node(load_options("node", host)));
@@ -212,7 +217,7 @@ class Renderer {
   Result<> add_agent(const std::string& host) {
     json settings;
     std::string label = host == site_.text("VM_IP") && !site_.text("VM_ID").empty() ? site_.text("VM_ID") : host;
-    // In certificates from earlier releases, a dotted name would violate the agent CA's name constraint.
+    // A stored agent CA may have a name constraint, which a dotted name would violate.
     std::ranges::replace_if(label, [](char c) { return c == ':' || c == '.'; }, '-');
     settings["agent"] = {{"label", label},
                          {"tags", "stale_without_quorum"},
@@ -221,23 +226,19 @@ class Renderer {
                          {"server_port", site_.number("AGENT_SERVER_PORT")}};
     settings["tls"] = tls_settings(kJoinedFolder);
     if (!site_.text("CACHE_SIZE").empty()) settings["store"]["size"] = site_.text("CACHE_SIZE");
-    const std::string reserve = site_.text("CACHE_RESERVE").empty() ? "20%" : site_.text("CACHE_RESERVE");
-    if (!reserve.ends_with('%') || !is_before_0_4(goal_.version)) settings["store"]["reserve"] = reserve;
-    const config::AgentConfig::NodePorts standard;  // left out, because earlier releases lack these keys
-    for (const auto& [key, variable, port] :
-         {std::tuple("proxy", "PROXY_PORT", standard.proxy), std::tuple("origin", "ORIGIN_PORT", standard.origin),
-          std::tuple("tracker", "TRACKER_PORT", standard.tracker),
-          std::tuple("build_index", "BUILD_INDEX_PORT", standard.build_index)})
-      if (site_.number(variable) != port) settings["node_ports"][key] = site_.number(variable);
+    settings["store"]["reserve"] = site_.text("CACHE_RESERVE").empty() ? "20%" : site_.text("CACHE_RESERVE");
+    settings["node_ports"] = {{"proxy", site_.number("PROXY_PORT")},
+                              {"origin", site_.number("ORIGIN_PORT")},
+                              {"tracker", site_.number("TRACKER_PORT")},
+                              {"build_index", site_.number("BUILD_INDEX_PORT")}};
 
     FileSet files;
-    if (site_.flag("CONFIGURE_RUNTIMES") && !is_early_release(goal_.version)) {
-      std::string& list = files["mirrored-registries"];  // 0.3.0 cannot ask the cluster
+    if (site_.flag("CONFIGURE_RUNTIMES")) {
+      std::string& list = files["mirrored-registries"];  // when it changes, host.sh configures the runtimes again
       for (const std::string& name : names_) list += name + "\n";
-      for (const std::string& name : mirrors_)
-        if (name != "*" || !is_before_0_4(goal_.version)) list += name.substr(name.rfind('/') + 1) + "\n";
+      for (const std::string& name : mirrors_) list += name.substr(name.rfind('/') + 1) + "\n";
     }
-    if (unpacks_images()) files["unpack-images"] = "The deployment has enabled kraken-unpack.service.\n";
+    if (site_.flag("UNPACK_IMAGES")) files["unpack-images"] = "The deployment has enabled kraken-unpack.service.\n";
     json learned;  // a running agent follows the ring
     learned["cluster"]["hosts"] = hosts_;
     KR_TRY(HostGoal goal, write_host("agent", host, settings, learned, std::move(files)));

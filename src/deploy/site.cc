@@ -281,7 +281,7 @@ void check_zones(Site& site) {
     site.warnings.push_back(fmt::format("ZONES: {} hosts have no zone, such as {}", hosts.size(), *hosts.begin()));
 }
 
-/// Earlier releases took any value, so an invalid one is only a warning.
+/// Only cluster_recovery.sh reads these, so an invalid one does not stop a deployment.
 void check_recovery(Site& site) {
   for (const auto& [name, type] : {std::pair("RECOVERY_ENABLED", ValueType::kFlag),
                                    {"CHECK_INTERVAL", ValueType::kNumber},

@@ -3,6 +3,7 @@
 import shlex
 import sys
 
+from tests.harness.released import LATEST, released_binary
 from tests.packaging.empty_root import Packages, debian_root
 
 # What the packages' maintainer scripts and an administrator would have done.
@@ -69,6 +70,16 @@ def boot(sandbox, deb, count, ipv6=False):
     for host in hosts:
         sandbox.wait(f"ssh {host} systemctl is-active multi-user.target")
     return hosts
+
+
+def add_released_package(sandbox, deb):
+    """Today's package with the binary of 0.6.0."""
+    sandbox.run(f"""mkdir dist; cp {deb} dist; dpkg-deb -R {deb} old
+        mv {released_binary(str(sandbox.directory))} old/usr/bin/kraken
+        patchelf --set-rpath '$ORIGIN/../lib/kraken' old/usr/bin/kraken
+        sed -i 's/^Version: .*/Version: 0.6.0+git1.{LATEST}/' old/DEBIAN/control
+        dpkg-deb -Zgzip -z1 -b old dist""")
+    sandbox.environment["PACKAGE_DIR"] = "dist"
 
 
 def write_env(sandbox, nodes, agents=(), **more):

@@ -5,11 +5,13 @@ import os
 import shlex
 import shutil
 import subprocess
+import sys
 import tempfile
 import time
 from pathlib import Path
 
 from tests.harness import ROOT, SLACK, require, wait_for
+from tests.harness.released import unpack
 
 ADDRESS, IPV6_ADDRESS = "10.88.0.1", "fd88::1"
 NAMESPACES = ["--net", "--mount", "--pid", "--uts", "--ipc", "--cgroup"]
@@ -128,6 +130,14 @@ class Sandbox(contextlib.ExitStack):
 
     def add_ipv6(self):
         self.run(f"ip address add {IPV6_ADDRESS}/64 dev lan nodad")
+
+    def add_archive(self, release):
+        """Unpacks a release's data into `archive`."""
+        (self.directory / "archive").mkdir()
+        unpack(str(self.directory / "archive"), release)
+
+    def check_archive(self, host, ca, password_file):
+        self.run(f"{sys.executable} -B -m tests.deploy.acknowledged {host} {ca} {password_file}")
 
     def write(self, path, text):
         target = Path(f"/proc/{self.init}/root{self.directory / path}")

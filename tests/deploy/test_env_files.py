@@ -76,12 +76,15 @@ def rendered(directory, role):
     return yaml.safe_load((directory / f"out/{role}/a/files/{role}.yaml").read_text())
 
 
-def test_agents_reserve_a_fifth_of_the_disk_if_their_release_can(from_env, tmp_path):
+def test_agents_reserve_a_fifth_of_the_disk(from_env, tmp_path):
     from_env("CLUSTER_NODE_1=a\nAGENT_HOSTS=a")
     assert rendered(tmp_path, "agent")["store"] == {"reserve": "20%"}
-    (tmp_path / "kraken_0.3.0_amd64.deb").touch()
-    from_env("CLUSTER_NODE_1=a\nAGENT_HOSTS=a\nKRAKEN_VERSION=0.3.0\nPACKAGE_DIR=.")
-    assert "store" not in rendered(tmp_path, "agent")
+
+
+def test_a_release_before_0_6_is_refused(from_env, tmp_path):
+    (tmp_path / "kraken_0.0.1+git1.0123abc_amd64.deb").touch()
+    for wanted in ("0.0.1", "0123abc", "v0.0.2"):
+        assert "before 0.6.0" in from_env(f"CLUSTER_NODE_1=a\nKRAKEN_VERSION={wanted}\nPACKAGE_DIR=.", code=3)
 
 
 def test_one_line_lists_the_mirrors_and_old_names_stay(from_env, tmp_path):

@@ -11,8 +11,6 @@ import tomllib
 
 import pytest
 
-from tests.harness.released import released_binary
-
 CONFIG = "etc/containerd/config.toml"
 HOSTS = "etc/containerd/certs.d/docker.io/hosts.toml"
 V2, V3 = "io.containerd.grpc.v1.cri", "io.containerd.cri.v1.images"
@@ -134,7 +132,7 @@ def test_a_refusal_changes_nothing(host):
     assert "--yes" in host.run("configure --runtime k3s", code=1)
     host.run("configure --yes --registry ../x", code=2)
     host.server.cluster = None
-    assert "before 0.4.0" in host.run("configure --yes --runtime k3s", code=4)
+    assert "registries" in host.run("configure --yes --runtime k3s", code=4)
     host.server.header = "Another-Server"
     assert "no agent serves pulls" in host.run("configure --yes --runtime k3s", code=4)
     assert host.snapshot() == before
@@ -180,14 +178,6 @@ def test_a_host_follows_the_cluster_and_remembers_its_own_choice(host):
     assert mirrored(host) == {"kraken.test", "docker.io", "own.test"}
     host.run("remove --yes")
     assert not (host.root / "var/lib/kraken-runtime").exists()
-
-
-def test_names_that_the_last_release_mirrored_keep_their_images(host, tmp_path_factory):
-    old = Host(released_binary(str(tmp_path_factory.mktemp("old")), "aaa4420"), host.root, host.server)
-    old.run("configure --yes --runtime containerd podman k3s --registry alias.test quay.io")
-    assert "own images keep answering" in host.run("configure --yes")
-    only_upstream = {name: "Upstream-Only" in host.read(HOSTS.replace("docker.io", name)) for name in mirrored(host)}
-    assert only_upstream == {"alias.test": False, "quay.io": True}
 
 
 def test_a_runtime_is_restarted_on_request(host):

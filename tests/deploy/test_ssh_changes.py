@@ -7,12 +7,12 @@ import sys
 
 import pytest
 
-from tests.deploy.hosts import boot, write_env
-from tests.harness.released import released_binary
+from tests.deploy.hosts import add_released_package, boot, write_env
+from tests.harness.released import LATEST, RELEASES
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800), pytest.mark.needs("systemd-nspawn", "sshd", "sudo")]
 DEPLOY = "./scripts/production_deploy.sh"
-EARLY = "3a4cc6c"  # has the version 0.1.0; test_ssh_checks.py upgrades from 0.3.0
+PATTERN_ADMIN = 'access: {rules: [{repositories: ["team/**"], to: ["user:lead"], may: [admin]}]}\n'
 
 
 @pytest.fixture(autouse=True)
@@ -32,16 +32,12 @@ def status(sandbox):
     return json.loads(sandbox.attempt("./test/cluster_status.sh -o json 2>/dev/null").stdout)
 
 
-def add_released_package(sandbox, deb):
-    """Today's package with the released binary, which feeds no watchdog."""
-    version = f"0.1.0+git1.{EARLY}"
-    sandbox.run(f"""mkdir dist; cp {deb} dist; dpkg-deb -R {deb} old
-        mv {released_binary(str(sandbox.directory), EARLY)} old/usr/bin/kraken
-        patchelf --set-rpath '$ORIGIN/../lib/kraken' old/usr/bin/kraken
-        sed -i /^WatchdogSec/d old/lib/systemd/system/*
-        sed -i 's/^Version: .*/Version: {version}/' old/DEBIAN/control
-        dpkg-deb -Zgzip -z1 -b old dist""")
-    sandbox.environment["PACKAGE_DIR"] = "dist"
+def restore(sandbox, nodes):
+    """Gives the nodes the data of a release in which `admin` on a pattern allowed only preheating."""
+    sandbox.add_archive("a5d0580")
+    for number, node in enumerate(nodes):
+        sandbox.run(f"tar -C archive/node{number} -c . | ssh {node} 'sudo mkdir /var/lib/kraken; sudo tar -C /var/lib/kraken -x; sudo chown -R 461:461 /var/lib/kraken'")
+    sandbox.write("widened.yaml", (sandbox.directory / "quick.yaml").read_text() + PATTERN_ADMIN)
 
 
 def test_upgrade_interruptions_and_rollback(sandbox, deb):
@@ -50,16 +46,16 @@ def test_upgrade_interruptions_and_rollback(sandbox, deb):
     write_env(sandbox, nodes, [agent])
 
     def old_nodes():
-        return [node["version"] for node in status(sandbox)["nodes"]].count("0.1.0")
+        return [node["version"] for node in status(sandbox)["nodes"]].count("0.6.0")
 
-    sandbox.run(f"KRAKEN_VERSION={EARLY} timeout -s KILL 3 {DEPLOY}; exit", code=137)
-    sandbox.run(f"KRAKEN_VERSION={EARLY} {DEPLOY}")
+    sandbox.run(f"KRAKEN_VERSION={LATEST} timeout -s KILL 3 {DEPLOY}; exit", code=137)
+    sandbox.run(f"KRAKEN_VERSION={LATEST} {DEPLOY}")
     assert old_nodes() == 3
     with losing_no_request(sandbox, nodes):
         assert "kraken rollout finish" in sandbox.run(DEPLOY)
-        assert old_nodes() == 0 and "0.1.0" not in agent.run("kraken version")
-        sandbox.run(f"KRAKEN_VERSION=0.1.0 {DEPLOY}")
-        assert old_nodes() == 3 and "0.1.0" in agent.run("kraken version")
+        assert old_nodes() == 0 and "0.6.0" not in agent.run("kraken version")
+        sandbox.run(f"KRAKEN_VERSION=0.6.0 {DEPLOY}")
+        assert old_nodes() == 3 and "0.6.0" in agent.run("kraken version")
 
         interruptions = 0
         while (result := sandbox.attempt(f"timeout -s KILL {0.5 * 1.5**interruptions} {DEPLOY} &>interrupted.log; exit")).returncode == 137:
@@ -74,7 +70,45 @@ def test_upgrade_interruptions_and_rollback(sandbox, deb):
         sandbox.run(DEPLOY)
         assert [node.main_pid() for node in nodes[1:]] == pids
     nodes[0].run("sudo kraken rollout finish")
-    assert "cannot go back" in sandbox.run(f"KRAKEN_VERSION=0.1.0 {DEPLOY}", code=1)
+    assert "cannot go back" in sandbox.run(f"KRAKEN_VERSION=0.6.0 {DEPLOY}", code=1)
+
+
+def test_a_stopped_cluster_is_upgraded_with_its_data(sandbox, deb):
+    nodes = boot(sandbox, deb, 3)
+    restore(sandbox, nodes)
+    write_env(sandbox, nodes, NODE_CONFIG="quick.yaml")
+    # A stand-in for the release's package, whose node runs but does not respond.
+    sandbox.write("old/DEBIAN/control", "Package: kraken\nVersion: 0.0.1\nArchitecture: all\nMaintainer: test\nDescription: test\n")
+    sandbox.write("old/lib/systemd/system/kraken-node.service", "[Service]\nExecStart=sleep infinity\n")
+    sandbox.run("dpkg-deb -b old shared/old.deb")
+    for node in nodes:
+        node.run("sudo dpkg -i /mnt/shared/old.deb; sudo systemctl start kraken-node")
+
+    commands = re.findall(r"  (ssh .*)", sandbox.run(DEPLOY, code=1))
+    assert len(commands) == 3
+    sandbox.run("test ! -e state; " + "; ".join(commands))
+    assert "preheat" in sandbox.run(f"NODE_CONFIG=widened.yaml {DEPLOY}", code=1)
+    assert [node.run("dpkg-query -W kraken").split()[1] for node in nodes] == ["0.0.1"] * 3
+
+    assert "kraken rollout finish" in sandbox.run(DEPLOY)
+    sandbox.check_archive(nodes[0], "state/pki/ca.crt", "state/pki/admin.password")
+
+
+def test_a_cluster_at_a_lower_version_is_upgraded_one_node_at_a_time(sandbox, deb):
+    nodes = boot(sandbox, deb, 3)
+    restore(sandbox, nodes)
+    add_released_package(sandbox, deb)
+    write_env(sandbox, nodes, NODE_CONFIG="quick.yaml")
+    sandbox.run(f"NODE_CONFIG=widened.yaml KRAKEN_VERSION={LATEST} {DEPLOY}")
+    assert status(sandbox)["rollout"]["version"] < RELEASES[LATEST]
+    pids = [node.main_pid() for node in nodes]
+    output = sandbox.run(f"NODE_CONFIG=widened.yaml {DEPLOY}", code=1)
+    assert "nothing was stopped" in output and "preheat" in output
+    assert [node.main_pid() for node in nodes] == pids
+    with losing_no_request(sandbox, nodes):
+        sandbox.run(DEPLOY)
+    assert status(sandbox)["rollout"]["version"] == RELEASES[LATEST]
+    sandbox.check_archive(nodes[0], "state/pki/ca.crt", "state/pki/admin.password")
 
 
 def test_replace_add_and_remove_a_node_without_restarts(sandbox, deb):

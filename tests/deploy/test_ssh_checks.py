@@ -3,8 +3,6 @@
 import pytest
 
 from tests.deploy.hosts import boot, write_env
-from tests.harness import ROOT
-from tests.harness.released import released_binary
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1200), pytest.mark.needs("systemd-nspawn", "sshd", "sudo")]
 DEPLOY = "./scripts/production_deploy.sh"
@@ -51,28 +49,21 @@ def test_unfit_hosts_and_settings_stop_nothing(sandbox, deb):
     assert f"left out {nodes[0]}: unreachable" in output and "pulled the test image" in output
 
 
-def test_a_deployment_of_the_last_release_is_upgraded_and_rolled_back(sandbox, deb):
+def test_the_mirrors_follow_the_settings_without_restarts(sandbox, deb):
     *nodes, agent = boot(sandbox, deb, 4)
     agent.run("sudo mkdir /etc/containerd")
-    old = released_binary(str(sandbox.directory), "aaa4420")
-    sandbox.run(f"""mkdir dist; cp {deb} dist; dpkg-deb -R {deb} old; cp {old} old/usr/bin/kraken
-        patchelf --set-rpath '$ORIGIN/../lib/kraken' old/usr/bin/kraken
-        sed -i 's/^Version: .*/Version: 0.3.0/' old/DEBIAN/control; sed -i s/461/-/ old/usr/lib/sysusers.d/*
-        dpkg-deb -Znone -b old dist; git -C {ROOT} archive aaa4420 examples/distributed/scripts | tar -x""")
-    sandbox.environment["PACKAGE_DIR"] = "dist"
-    write_env(sandbox, nodes, [agent], MIRROR_REGISTRIES="docker.io", BACKUP_DIR="/mnt/local", CLUSTER_LB_PROXY="lb.test:5000")
-    sandbox.run(f"KRAKEN={old} KRAKEN_SITE=$PWD examples/distributed/{DEPLOY}")
+    write_env(sandbox, nodes, [agent], MIRROR_REGISTRIES="docker.io", BACKUP_DIR="/mnt/shared/kraken", CLUSTER_LB_PROXY="lb.test:5000")
+    sandbox.run(DEPLOY)
     mirrors = "ls /etc/containerd/certs.d"
-    before = agent.run(mirrors)
+    before = agent.run(f"sudo kraken runtime check >/dev/null; {mirrors}")
 
-    assert f"warning: {nodes[1]}: /mnt/local is not shared" in sandbox.run(DEPLOY)
-    assert agent.run(mirrors) == before and "0.3.0" not in agent.run("kraken version; sudo kraken runtime check")
+    nodes[1].run("sudo umount /mnt/shared")
     pids = [node.main_pid() for node in nodes]
-    sandbox.run(f"MIRROR_REGISTRIES=quay.io CLUSTER_LB_PROXY= {DEPLOY}")
+    assert f"warning: {nodes[1]}: /mnt/shared/kraken is not shared" in sandbox.run(f"MIRROR_REGISTRIES=quay.io CLUSTER_LB_PROXY= {DEPLOY}")
     assert set(agent.run(mirrors).split()) ^ set(before.split()) == {"docker.io", "quay.io"}
     assert [node.main_pid() for node in nodes] == pids
     assert "does not match the list" in agent.run("sudo rm -r /etc/containerd/certs.d/quay.io; sudo kraken doctor", code=1)
 
-    sandbox.run(f"KRAKEN_VERSION=0.3.0 {DEPLOY}")
+    sandbox.run(DEPLOY)
     assert agent.run(mirrors) == before
     agent.run("sudo dpkg --purge kraken; sudo rmdir /etc/containerd")

@@ -18,14 +18,7 @@ checksum() { [ ! -e "$1" ] || sha256sum <"$1" | cut -c -64; }
 installed() { cat /usr/lib/kraken/version 2>/dev/null || dpkg-query -W -f '${db:Status-Status} ${Version}' kraken | sed -n 's/^installed //p'; }
 needs_package() { [[ $(installed 2>/dev/null) != "$version" || $(cat $etc/.package 2>/dev/null) != "$package" ]]; }
 
-# runtime VERB [OPTION...]
-runtime() {
-  local listed=()
-  [[ $version != 0.3.* ]] || mapfile -t listed <$etc/mirrored-registries
-  kraken runtime "$@" ${listed:+--registry "${listed[@]}"}
-}
-
-has_drifted() { grep -q mirrored-registries "$etc/.$role.files" && { runtime check >/dev/null; [ $? = 1 ]; }; }
+has_drifted() { grep -q mirrored-registries "$etc/.$role.files" && { kraken runtime check >/dev/null; [ $? = 1 ]; }; }
 
 facts() {
   local address state uid own holder node tls=$etc/tls
@@ -62,7 +55,8 @@ unpack_package() {
   while read -r name _ _ _ _ size _ < <(dd if=kraken.deb bs=1 skip="$offset" count=60 status=none) && [[ $name != data.tar* ]]; do
     offset=$((offset + 60 + size + size % 2))
   done
-  dd if=kraken.deb of="$name" bs=1M iflag=skip_bytes,count_bytes skip=$((offset + 60)) count="$size" status=none && tar -xf "$name" -C $stage 2>/dev/null
+  dd if=kraken.deb of="$name" bs=1M iflag=skip_bytes,count_bytes skip=$((offset + 60)) count="$size" status=none
+  tar -xf "$name" -C $stage || die "cannot unpack the package"
 }
 
 install_package() {
@@ -73,7 +67,7 @@ install_package() {
   if command -v apt-get >/dev/null; then
     { "${apt[@]}" "${options[@]}" || { dpkg --configure -a; "${apt[@]}" update; "${apt[@]}" "${options[@]}"; }; } &>apt.log || die "$(tail apt.log)"
   else
-    { unpack_package && [ -e $stage/usr/share/kraken/setup ]; } || die "version $version cannot be installed without apt"
+    unpack_package
     $stage/usr/share/kraken/setup install "$version"
   fi
   echo "$package" >$etc/.package
@@ -107,7 +101,7 @@ install_files() {
   place_files $etc /etc/default/kraken
 }
 
-# Before a rollback removes the unit. One that the operator enabled stays as it is.
+# A unit that the operator enabled stays as it is.
 stop_unpacking() {
   [[ $role = agent && -e $etc/unpack-images && ! -e files/unpack-images ]] || return 0
   ! systemctl is-enabled --quiet kraken-unpack || systemctl disable --quiet --now kraken-unpack
@@ -131,13 +125,11 @@ wait_until_ready() {
 
 check_agent() {
   local began=${EPOCHREALTIME/./}
-  # Releases before 0.3.0 cannot verify an enrolled agent. Without a CA they use plain HTTP, as the runtimes do.
-  [[ $version != 0.1.0* ]] || local -x KRAKEN_CA=/nonexistent
   kraken pull "127.0.0.1:$registry_port/kraken/dist:latest" image &>pull.log || die "$(tail -n 1 pull.log)"
   echo "pulled the test image in $(((${EPOCHREALTIME/./} - began) / 1000)) ms"
   [ ! -e files/unpack-images ] || systemctl enable --quiet --now kraken-unpack
   [ -e files/mirrored-registries ] || return 0
-  runtime configure --yes >runtime.log
+  kraken runtime configure --yes >runtime.log
   grep 'to apply' runtime.log || true
 }
 
@@ -158,7 +150,12 @@ case $1 in
   mark:*) with_marker "${1#*:}" touch ;;
   find:*) with_marker "${1#*:}" test -e ;;
   unmark:*) with_marker "${1#*:}" rm ;;
-  install) create_user; install_package ;;
+  install) # a refused configuration leaves the installed package, with which the node can be started again
+    create_user
+    create_directories
+    check_configuration
+    install_package
+    ;;
   start | restart)
     create_user
     create_directories

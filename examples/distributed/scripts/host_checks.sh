@@ -101,7 +101,7 @@ create_directories() {
   done
 }
 
-# The unit may otherwise write only to /var/lib/kraken. The file keeps the name under which earlier releases replace it.
+# The unit may otherwise write only to /var/lib/kraken. Deployed hosts have the file under this name.
 allow_directories() {
   local path
   {
@@ -125,20 +125,21 @@ run_config() {
 
 # Has the new binary check the new files, before either is installed.
 check_configuration() {
-  local binary=/usr/bin/kraken errors
-  [[ $version != 0.1.0* ]] || return 0 # its check does not read /etc/default/kraken
+  local binary=/usr/bin/kraken errors printed
   mkdir -p "$etc" /etc/default
   [ -e /etc/default/kraken ] || install -m 600 /dev/null /etc/default/kraken
   cp -aT "$etc/" "$stage/etc"
   place_files "$stage/etc" "$stage/default"
   chown kraken "$stage/default"
   if needs_package; then
-    # Packages before 0.4.0 depend on libraries that only their installation brings.
-    if unpack_package && "$stage$binary" version &>/dev/null; then binary=$stage$binary; else install_package; fi
+    unpack_package
+    binary=$stage$binary
   fi
   errors=$(run_config check "$binary" "$stage/etc") && return
-  # The check is stricter than a start. Complaints that the running service has too do not hold up an upgrade.
-  if systemctl is-active --quiet "$unit" && run_config print "$binary" "$stage/etc" >/dev/null &&
+  # The check is stricter than a start, and `print` warns of what a start tolerates. Such complaints do not hold up an
+  # upgrade if the running service has them too.
+  if systemctl is-active --quiet "$unit" && printed=$(run_config print "$binary" "$stage/etc") &&
+    grep -qF -- "$(sed -n '$s/^\(kraken: \)\?//p' <<<"$errors" | tr -d 0-9)" <<<"${printed//[0-9]/}" &&
     [ "$(run_config check "$binary" "$etc" | tr -d 0-9)" = "$(tr -d 0-9 <<<"$errors")" ]; then
     echo "warning: $errors"
   else

@@ -46,7 +46,7 @@ remote() {
 # on_host ROLE HOST ACTION [PACKAGE]
 on_host() {
   local sent=settings
-  case $3 in start | restart | reload) sent=. ;; esac
+  case $3 in install | start | restart | reload) sent=. ;; esac
   # shellcheck disable=SC2016 # expanded on the host
   tar -chf - -C "$scripts" host.sh host_checks.sh -C "$work/$1/$2" "$sent" ${4:+-C "$work" "$4"} |
     remote "$2" 'd=$(mktemp -d); trap "rm -rf $d" EXIT; cd $d; tar -xmof -; bash host.sh '"$3"
@@ -141,6 +141,7 @@ roll() {
           echo "  ok, $((SECONDS - began)) s"
         elif [ "$role" = node ]; then
           previous=$(sed -n 's/^version=//p' "$work/facts/node/${hosts%% *}")
+          [ "$action" != install ] || previous='' # the nodes were not started
           die "stopped at $hosts. Fix the cause and run this again.${previous:+ To go back, restore the settings and run:
   KRAKEN_VERSION=$previous $scripts/production_deploy.sh}"
         fi

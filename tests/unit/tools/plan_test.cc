@@ -22,7 +22,7 @@ class Rollout : public testing::Test {
       ring.nodes.push_back({host, host, host, "active"});
     }
     for (const std::string host : {"a", "b", "c"})
-      rows_[host] = {.label = host, .up = true, .ready = true, .version = "0.3.0", .incarnation = host, .ring = ring};
+      rows_[host] = {.label = host, .up = true, .ready = true, .version = "0.7.0", .incarnation = host, .ring = ring};
   }
 
   FactsByHost facts() {
@@ -34,7 +34,7 @@ class Rollout : public testing::Test {
       all.emplace(
           one.host,
           fmt::format(
-              "time=9\nlocal_time=9\nsystemd=yes\narchitecture=amd64\nglibc=2.36\nfree_mb=9999\nca=ca\nversion=0.3.0\n"
+              "time=9\nlocal_time=9\nsystemd=yes\narchitecture=amd64\nglibc=2.36\nfree_mb=9999\nca=ca\nversion=0.7.0\n"
               "package=deb\nunit=active\nconfig=generated\nfiles=files\nstarted=started\nstatus={}\n{}",
               rows_.contains(one.host) ? message_text(status) : "", overrides_[one.host]));
     }
@@ -55,9 +55,9 @@ class Rollout : public testing::Test {
     return out;
   }
 
-  Goal goal_{"0.3.0", "amd64", "deb", "ca", {}, {}, {}};
+  Goal goal_{"0.7.0", "amd64", "deb", "ca", {}, {}, {}};
   admin::ClusterStatus status_{.next = admin::NextNode{.restart = true, .words = "b lags"},
-                               .rollout = admin::RolloutStatus{.version = 3}};
+                               .rollout = admin::RolloutStatus{.version = 7}};
   std::map<std::string, admin::NodeStatus> rows_;
   std::map<std::string, std::string> overrides_;
 };
@@ -81,10 +81,9 @@ TEST_F(Rollout, RestartsOneNodeAtATimeAndOnlyWhenSafe) {
   EXPECT_THAT(steps(), ElementsAre(HasSubstr("wait: b: it does not respond")));
 }
 
-TEST_F(Rollout, ReloadsChangedFilesUnlessTheReleaseCannot) {
+TEST_F(Rollout, ReloadsChangedFiles) {
   goal_.nodes[0].files = goal_.nodes[1].files = "renewed";
-  rows_["a"].version = "0.1.0";
-  EXPECT_THAT(steps(), ElementsAre("reload b", "restart a"));
+  EXPECT_THAT(steps(), ElementsAre("reload a", "reload b"));
 }
 
 TEST_F(Rollout, ReplacesALostNodeBeforeUpgradingTheOthers) {
@@ -103,8 +102,6 @@ TEST_F(Rollout, ReplacesALostNodeBeforeUpgradingTheOthers) {
 TEST_F(Rollout, AdmitsAReplacementOnceTheClusterHasSeenIt) {
   rows_["c"] = {.label = "c", .up = true, .incarnation = "new"};
   EXPECT_THAT(steps(), ElementsAre("wait: c has not reached the cluster"));
-  rows_["c"].peers = {{.label = "a", .refused = "any reason"}};
-  EXPECT_THAT(steps(), ElementsAre("admit:c a")) << "an older release reports no claims";
   rows_["a"].ring.claimed.emplace();
   EXPECT_THAT(steps(), ElementsAre("wait: c has not reached the cluster"));
   rows_["a"].ring.claimed->push_back("c");
@@ -112,32 +109,27 @@ TEST_F(Rollout, AdmitsAReplacementOnceTheClusterHasSeenIt) {
 }
 
 TEST_F(Rollout, RefusesARollbackAfterFinish) {
-  goal_.version = "0.1.0+git1.3a4cc6c";
+  goal_.version = "0.6.0+git1.863d2d4";
   EXPECT_THAT(steps(), ElementsAre(HasSubstr("cannot go back")));
-  status_.rollout->version = 2;
-  EXPECT_EQ(steps().front(), "restart a");
-
-  goal_.version = "0.3.0+git1.aaa4420";
-  status_.rollout->version = 4;
-  EXPECT_THAT(steps(), ElementsAre(HasSubstr("cannot go back")));
-  status_.rollout->version = 3;
-  EXPECT_EQ(steps().front(), "restart a");
-
-  goal_.version = "0.4.0+git1.a5d0580";
-  status_.rollout->version = 5;
-  EXPECT_THAT(steps(), ElementsAre(HasSubstr("cannot go back")));
-  status_.rollout->version = 4;
-  EXPECT_EQ(steps().front(), "restart a");
-
-  goal_.version = "0.5.0+git1.97493ef";
-  status_.rollout->version = 6;
-  EXPECT_THAT(steps(), ElementsAre(HasSubstr("cannot go back")));
-  status_.rollout->version = 5;
+  status_.rollout->version -= 1;
   EXPECT_EQ(steps().front(), "restart a");
 }
 
+TEST_F(Rollout, UpgradesAnUnsupportedReleaseOnlyOnceAllNodesAreStopped) {
+  const auto refusal = ElementsAre(testing::AllOf(HasSubstr("error: a release before 0.6.0 runs on c,"),
+                                                  HasSubstr("\n  ssh a sudo systemctl stop kraken-node\n  ssh b ")));
+  rows_["c"].version = "0.0.1";
+  EXPECT_THAT(steps(), refusal) << "the package may have been replaced without a restart";
+  rows_.clear();
+  overrides_["a"] = overrides_["b"] = "version=0.0.1\nunit=inactive\n";
+  overrides_["c"] = "version=0.0.1\n";
+  EXPECT_THAT(steps(), refusal) << "a node that does not respond is not stopped";
+  overrides_["c"] = overrides_["a"];
+  EXPECT_THAT(steps(), ElementsAre("install abc", "start abc"));
+}
+
 TEST_F(Rollout, RefusesUnfitHosts) {
-  for (const auto& [fact, cause] : std::map<std::string, std::string>{{"glibc=2.9", "requires Debian 12"},
+  for (const auto& [fact, cause] : std::map<std::string, std::string>{{"glibc=2.9", "requires glibc 2.34"},
                                                                       {"architecture=arm64", "on amd64"},
                                                                       {"time=400", "clock"},
                                                                       {"unresolved= c", "cannot resolve c"},
