@@ -1,12 +1,14 @@
 """The Helm chart on a real kubelet."""
 
+import re
+
 import pytest
 
 from tests.deploy import kubernetes
 from tests.deploy.images import hello_image
 from tests.deploy.kubernetes import IPV4, IPV6
 from tests.harness import ROOT
-from tests.harness.released import released_binary
+from tests.harness.released import LATEST, released_binary
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(2400), pytest.mark.needs("containerd", "runc", "iptables", "busybox", "skopeo")]
 CHART = ROOT / "deploy/helm"
@@ -14,6 +16,11 @@ REGISTRY = "kraken.default.svc.cluster.local:5000"
 INSTALL = f"helm install kraken {CHART} --set image=localhost/kraken:1,agent.cacheReserve=64MB --wait"
 UPGRADE = f"helm upgrade kraken {CHART} --reuse-values --set"
 CONTAINERS = "kubectl get pod kraken-{0,1,2} -o jsonpath='{.items[*].status.containerStatuses[*].containerID}'"
+# A post-renderer that gives the nodes the labels that they have in the released data.
+RELABEL = r"""#!/bin/sh
+sed -e "s|fieldPath: metadata.name}|fieldPath: \"metadata.labels['apps.kubernetes.io/pod-index']\"}|" \
+  -e 's/${POD}/origin&/; s/--label=$(POD)/--label=origin$(POD)/; s/--host=$(POD)/--host=kraken-$(POD)/; s/{label: kraken-/{label: origin/'
+"""
 
 
 def start_kubernetes(sandbox, image, families=(IPV4,)):
@@ -67,7 +74,7 @@ def test_install_grow_lose_a_volume_and_uninstall(sandbox, image):
     assert "which is still in the ring" in run("helm rollback kraken 1", code=1)
     run("helm rollback kraken 2")  # ends the pending one
     assert "formt" in run(f"{UPGRADE} node.config.log.formt=json", code=1)
-    assert "formt" not in run("kubectl get configmap kraken-node-0.6.0 -o yaml")
+    assert "formt" not in run("kubectl get configmap kraken-node-0.7.0 -o yaml")
     run(f"{UPGRADE} runtime.registries={{quay.io}}")
     sandbox.wait("test -e /etc/containerd/certs.d/quay.io/hosts.toml")
     assert run(CONTAINERS) == containers != ""
@@ -108,24 +115,47 @@ def test_the_chart_works_with_ipv6(sandbox, image, families):
     sandbox.run(f"{UPGRADE} runtime.registries={{quay.io}}; helm uninstall kraken --wait")
 
 
-@pytest.mark.parametrize(("commit", "version"), [("aaa4420", "0.3.0"), ("a5d0580", "0.4.0"), ("97493ef", "0.5.0")])
-def test_a_release_is_upgraded_with_its_values(sandbox, image, commit, version):
+def test_the_latest_release_is_upgraded_with_its_values(sandbox, image):
     start_kubernetes(sandbox, image)
     sandbox.run(f"""mkdir root; tar -C root -xf $(ls -Sd {image}/blobs/sha256/* | sed -n 1p)
-        mv {released_binary(str(sandbox.directory), commit)} root/usr/bin/kraken; patchelf --set-rpath /usr/lib/kraken root/usr/bin/kraken
-        python3 {ROOT}/packaging/image.py --root root --to old --tag 1 --version {version} --seconds 0; git -C {ROOT} archive {commit} deploy/helm | tar -x""")
+        mv {released_binary(str(sandbox.directory))} root/usr/bin/kraken; patchelf --set-rpath /usr/lib/kraken root/usr/bin/kraken
+        python3 {ROOT}/packaging/image.py --root root --to old --tag 1 --version 0.6.0 --seconds 0; git -C {ROOT} archive {LATEST} deploy/helm | tar -x""")
     kubernetes.load(sandbox, "old", "localhost/old")
     sandbox.run("helm install kraken deploy/helm --set image=localhost/old:1,runtime.registries={quay.io} --wait")
     sandbox.wait("test -e /etc/containerd/certs.d/quay.io/hosts.toml")
     sandbox.run("""kubectl patch statefulset kraken -p '{"spec": {"updateStrategy": {"rollingUpdate": {"partition": 2}}}}'""")
     sandbox.run(f"{UPGRADE} image=localhost/kraken:1; kubectl rollout status statefulset/kraken; kubectl delete pod kraken-0")
-    sandbox.wait(f"kubectl wait --for condition=Ready pod/kraken-0; kubectl exec kraken-0 -- kraken version | grep {version}")
+    sandbox.wait("kubectl wait --for condition=Ready pod/kraken-0; kubectl exec kraken-0 -- kraken version | grep 0.6.0")
     sandbox.run("""kubectl patch statefulset kraken -p '{"spec": {"updateStrategy": {"rollingUpdate": {"partition": 0}}}}'""")
     sandbox.run("kubectl rollout status statefulset/kraken")
     sandbox.wait("grep Upstream-Only /etc/containerd/certs.d/quay.io/hosts.toml")
     sandbox.run("helm test kraken")
     sandbox.run(f"{UPGRADE} image=localhost/kraken:1")
-    assert "kraken-node\n" not in sandbox.run("kubectl get configmaps -o name")
+    assert "kraken-node-0.6.0" not in sandbox.run("kubectl get configmaps -o name")
+
+
+def test_a_stopped_cluster_is_upgraded_with_its_data(sandbox, image):
+    run, release = sandbox.run, "aaa4420"
+    start_kubernetes(sandbox, image)
+    # The release's own chart. Its nodes wait for their volumes, so they exist but do not respond.
+    run(f"git -C {ROOT} archive {release} deploy/helm | tar -x; helm install kraken deploy/helm --set image=localhost/kraken:1,node.storageClass=old")
+    sandbox.wait("kubectl get pod kraken-{0,1,2}")
+    commands = re.findall(r"  (kubectl -n default [-\w =]+)", run(f"{UPGRADE} agent.cacheReserve=64MB", code=1))
+    assert len(commands) == 2
+    run("; ".join(commands))
+    assert "data-kraken-1" in run(f"{UPGRADE} node.replicas=1", code=1)
+
+    sandbox.add_archive(release)
+    for number in range(3):
+        run(f"""mv archive/node{number}/* /var/lib/volume{number}; chown -R 10001:10001 /var/lib/volume{number}
+            kubectl patch pv v{number} -p '{{"spec": {{"storageClassName": "old", "claimRef": {{"namespace": "default", "name": "data-kraken-{number}"}}}}}}'""")
+    sandbox.write("relabel", RELABEL)
+    run(f"chmod +x relabel; {UPGRADE} agent.cacheReserve=64MB --post-renderer ./relabel --wait")
+    assert "kraken rollout finish" in run("kubectl exec kraken-0 -- kraken rollout status")
+    restart_containerd(sandbox)
+    push(sandbox, "first")
+    sandbox.check_archive(REGISTRY.partition(":")[0], "trust/ca.crt", "password")
+    start_pod(sandbox, "first")
 
 
 def test_a_pod_starts_from_an_image_that_preheat_unpacked(sandbox, image):

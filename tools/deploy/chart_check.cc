@@ -1,8 +1,10 @@
 // kraken rollout check: the Helm chart's hook before an upgrade or a rollback.
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "src/deploy/goal.h"
 #include "tools/admin_session.h"
 #include "tools/command.h"
 #include "tools/host_config.h"
@@ -17,13 +19,83 @@ struct ChartArguments {
   std::string host;
 };
 
-/// The cluster is asked only if pods would stop, so that an upgrade can still repair one that is down.
-Result<> check_scale_down(const ChartArguments& arguments) {
-  KR_TRY(const Reply reply, call_kubernetes("apis/apps/v1", "statefulsets/" + arguments.stateful_set));
-  if (reply.status == 404) return {};
-  const auto set = nlohmann::json::parse(reply.body, nullptr, false);
-  if (reply.status != 200 || !set.contains("spec")) return std::unexpected(error_of(reply, arguments.stateful_set));
+/// Null if it does not exist.
+Result<nlohmann::json> get_resource(const std::string& group, const std::string& resource) {
+  KR_TRY(const Reply reply, call_kubernetes(group, resource));
+  if (reply.status == 404) return nlohmann::json();
+  auto object = nlohmann::json::parse(reply.body, nullptr, false);
+  if (reply.status != 200 || !object.is_object()) return std::unexpected(error_of(reply, resource));
+  return object;
+}
+
+/// Null if it is absent.
+nlohmann::json part_at(const nlohmann::json& object, const char* pointer) {
+  const nlohmann::json::json_pointer path(pointer);
+  return object.contains(path) ? object[path] : nlohmann::json();
+}
+
+/// Empty if it is absent.
+std::string text_at(const nlohmann::json& object, const char* pointer) {
+  const nlohmann::json text = part_at(object, pointer);
+  return text.is_string() ? text.get<std::string>() : "";
+}
+
+/// What the node says or, if it does not respond, the release in the name of its pod's ConfigMap, which may be none.
+std::string release_of(const nlohmann::json& pod, const admin::ClusterStatus& status, const std::string& stateful_set) {
+  for (const admin::NodeStatus& node : status.nodes)
+    if (node.up && node.label == text_at(pod, "/metadata/name")) return node.version;
+  const std::string prefix = stateful_set + "-node-";
+  for (const auto& volume : part_at(pod, "/spec/volumes")) {
+    const std::string name = text_at(volume, "/configMap/name");
+    if (text_at(volume, "/name") == "config" && name.starts_with(prefix)) return name.substr(prefix.size());
+  }
+  return "";
+}
+
+/// A node counts as stopped only when its pod is gone, because silence may be a fault of the network.
+Result<> check_releases(const ChartArguments& arguments, bool has_stateful_set) {
+  KR_TRY(
+      const nlohmann::json list,
+      get_resource("api/v1", "pods?labelSelector=app.kubernetes.io/name%3Dkraken,app.kubernetes.io/component%3Dnode"));
+  std::vector<nlohmann::json> pods;
+  std::vector<std::string> names;
+  for (const auto& pod : part_at(list, "/items")) {
+    if (text_at(pod, "/metadata/generateName") != arguments.stateful_set + "-") continue;
+    pods.push_back(pod);
+    names.push_back(text_at(pod, "/metadata/name"));
+  }
+  if (pods.empty()) return {};
+  const auto status = AdminSession(arguments.host).status().value_or(admin::ClusterStatus());
+  if (std::ranges::all_of(pods, [&](const nlohmann::json& pod) {
+        return deploy::is_supported_release(release_of(pod, status, arguments.stateful_set));
+      }))
+    return {};
+  const std::string all_pods = fmt::format("pod {}", fmt::join(names, " "));
+  const std::string stop =
+      has_stateful_set ? "scale statefulset " + arguments.stateful_set + " --replicas=0" : "delete " + all_pods;
+  return fail(Code::kConflict,
+              "nodes of a release before 0.6.0 have not been stopped, and cannot share a cluster with this one. Read "
+              "docs/operations/upgrade.md, stop all nodes, and repeat the upgrade, which starts them again:\n"
+              "  kubectl -n {0} {1}\n  kubectl -n {0} wait --for=delete --timeout=5m {2}",
+              text_at(pods.front(), "/metadata/namespace"), stop, all_pods);
+}
+
+/// A stopped cluster cannot be asked for its ring, so the volumes show how many nodes it has.
+Result<> check_stopped_nodes(const ChartArguments& arguments) {
+  const std::string claim = fmt::format("data-{}-{}", arguments.stateful_set, arguments.replicas);
+  KR_TRY(const nlohmann::json found, get_resource("api/v1", "persistentvolumeclaims/" + claim));
+  if (found.is_null()) return {};
+  return fail(Code::kConflict,
+              "{} nodes would leave out the one with the volume claim {}; set node.replicas to the number of nodes "
+              "that were stopped, or delete the claim if its node was drained",
+              arguments.replicas, claim);
+}
+
+/// An answer of the cluster is required only if pods would stop, so that an upgrade can repair one that is down.
+Result<> check_scale_down(const ChartArguments& arguments, const nlohmann::json& set) {
+  if (!set.contains("spec")) return {};
   const int running = set["spec"].value("replicas", 0);
+  if (running == 0 && arguments.replicas > 0) return check_stopped_nodes(arguments);
   if (arguments.replicas >= running) return {};
 
   KR_TRY(auto status, AdminSession(arguments.host).status());
@@ -58,7 +130,11 @@ int check_chart(const ChartArguments& arguments) {
     if (!node) return report(node.error(), "node.config"), kExitConfig;
     warn(*node);
   }
-  const auto safe = check_scale_down(arguments);
+  const auto set = get_resource("apis/apps/v1", "statefulsets/" + arguments.stateful_set);
+  if (!set) return report(set.error());
+  if (arguments.replicas > 0)
+    if (const auto rolls = check_releases(arguments, !set->is_null()); !rolls) return report(rolls.error());
+  const auto safe = check_scale_down(arguments, *set);
   return safe ? int{kExitOk} : report(safe.error(), "cannot change the number of nodes");
 }
 
@@ -72,7 +148,7 @@ void add_rollout_check(CLI::App& rollout, Invocation& invocation) {
   add_host_option(*command, arguments->host);
   command->footer(
       "Example:\n  kraken rollout check kraken --replicas 3\n\nExits with 3 if a file in /etc/kraken is invalid, and "
-      "with 1 if a node that holds data would stop.");
+      "with 1 if a node that holds data would stop, or if all nodes must be stopped first.");
   command->callback([&invocation, arguments] {
     invocation.run = [arguments] {
       const int code = check_chart(*arguments);

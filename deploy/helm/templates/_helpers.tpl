@@ -69,7 +69,7 @@ passthrough: true
 
 {{/* Takes the root context, or the `$worker` of a pod that runs on every worker. */}}
 {{- define "kraken.container" -}}
-image: {{ required "set `image` to the Kraken image, for example --set image=registry.example.com/kraken:0.6.0" .Values.image | quote }}
+image: {{ required "set `image` to the Kraken image, for example --set image=registry.example.com/kraken:0.7.0" .Values.image | quote }}
 securityContext:
 {{- with (ternary .Values.agent .Values.node (hasKey . "isWorker")).securityContext }}{{ toYaml . | nindent 2 }}
 {{- else }}
@@ -94,11 +94,11 @@ enableServiceLinks: false
 {{ if .Capabilities.APIVersions.Has "security.openshift.io/v1" }}true{{ end }}
 {{- end }}
 
-{{/* OpenShift assigns an fsGroup and refuses any other, unless the site has allowed it for nodes that already run. */}}
+{{/* OpenShift assigns an fsGroup and refuses any other, unless the site has allowed it for nodes that run or were scaled to 0. */}}
 {{- define "kraken.setsFsGroup" -}}
 {{- if include "kraken.isOpenShift" . }}
 {{- $nodes := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "kraken.name" .) | default dict }}
-{{- if and (dig "status" "replicas" 0 $nodes) (dig "spec" "template" "spec" "securityContext" "fsGroup" 0 $nodes) }}true{{ end }}
+{{- if and (or (dig "status" "replicas" 0 $nodes) (not (dig "spec" "replicas" 1 $nodes))) (dig "spec" "template" "spec" "securityContext" "fsGroup" 0 $nodes) }}true{{ end }}
 {{- else }}true{{ end }}
 {{- end }}
 
@@ -298,7 +298,7 @@ tls: {dir: "/var/lib/kraken/tls/${CLUSTER_ID}"}
 {{- mergeOverwrite (include "kraken.agentDefaults" . | fromYaml) (deepCopy .Values.agent.config) | toYaml }}
 {{- end }}
 
-{{/* Each release has its own, because an older binary refuses settings that it does not know. */}}
+{{/* Each release has its own, because a binary refuses settings that it does not know. `rollout check` reads the name. */}}
 {{- define "kraken.configMap" -}}
 {{ include "kraken.name" (first .) }}-{{ last . }}-{{ regexReplaceAll "[^a-z0-9.]+" (lower (first .).Chart.AppVersion) "-" }}
 {{- end }}

@@ -1,6 +1,9 @@
-{{- /* Refuses an upgrade or rollback with an invalid configuration, or one that would stop a node that holds data. */ -}}
+{{- /* Refuses an upgrade or rollback with an invalid configuration, one that would stop a node that holds data, and one that cannot roll. */ -}}
 {{- $name := printf "%s-check" (include "kraken.name" $) -}}
 {{- $rule := printf "{apiGroups: [apps], resources: [statefulsets], resourceNames: [%s], verbs: [get]}" (include "kraken.name" $) -}}
+{{- $claim := printf "data-%s-%d" (include "kraken.name" $) (int .Values.node.replicas) -}}
+{{- $rule = printf `%s, {apiGroups: [""], resources: [persistentvolumeclaims], resourceNames: [%s], verbs: [get]}` $rule $claim -}}
+{{- $rule = printf `%s, {apiGroups: [""], resources: [pods], verbs: [list]}` $rule -}}
 {{- $hook := dict "root" . "name" $name "hook" "pre-upgrade,pre-rollback" "rules" $rule -}}
 {{- $hasNodes := include "kraken.hasNodes" . -}}
 {{ include "kraken.hookAccount" $hook }}

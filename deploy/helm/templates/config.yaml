@@ -17,7 +17,7 @@ metadata:
 data:
   agent.yaml: |
     {{- include "kraken.agentConfig" . | nindent 4 }}
-{{- /* Pods of an earlier release keep their ConfigMaps unchanged. The first upgrade that finds no such pod removes them. */}}
+{{- /* Pods that await their upgrade keep their ConfigMaps unchanged. The first upgrade that finds no such pod removes them. */}}
 {{- $earlier := dict }}
 {{- range (lookup "v1" "Pod" .Release.Namespace "").items }}
 {{- $role := dig "labels" "app.kubernetes.io/component" "" .metadata }}
