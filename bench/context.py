@@ -15,8 +15,6 @@ from bench.figure import Figure
 from tests.harness import Cluster
 from tests.harness.released import released_binary
 
-RELEASE = "97493ef"  # the baseline, from tests/released
-
 Resource = TypeVar("Resource")
 
 
@@ -76,4 +74,4 @@ Benchmark = Callable[[Context], Iterator[Figure]]
 @contextlib.contextmanager
 def release(_: Context) -> Iterator[str]:
     with tempfile.TemporaryDirectory(prefix="kraken-released-") as directory:
-        yield released_binary(directory, RELEASE)
+        yield released_binary(directory)

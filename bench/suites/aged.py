@@ -10,7 +10,7 @@ from functools import partial
 
 from bench.clients import ADMIN_PORT
 from bench.context import Context
-from bench.figure import Figure
+from bench.figure import Figure, versus_release
 from bench.sampling import timed
 from bench.usage import busy_cores, cpu_seconds, pid_of, proc_file
 from tests.harness import Cluster, Node, Production, request, wait_for
@@ -148,7 +148,7 @@ def replace_blobs(context: Context) -> Iterator[Figure]:
             replace(site)
             return [cpu_seconds(site.nodes) - before]
 
-    yield Figure("aged/replace_blobs", "CPU s", *map(measure, context.binaries()), peer="release", target=1 / 3, at_most=True)
+    yield versus_release("aged/replace_blobs", "CPU s", [measure(binary) for binary in context.binaries()], at_most=True)
 
 
 def replace_rows(context: Context) -> Iterator[Figure]:

@@ -40,7 +40,7 @@ def filled_cluster(context: Context, kraken: str, grace_seconds: int = 10) -> It
 
     with Cluster(kraken, max_replica=2, node_yaml=SETTINGS.format(grace_seconds)) as cluster:
         cluster.start()
-        wait_for(scanned, 120, "the initial scan is done")  # or it would treat the new rows as leftovers of cluster version 1
+        wait_for(scanned, 120, "the initial scan is done")  # or it would scan the new rows during the measurement
         for node in cluster.nodes:
             node.stop()
         filled = context.clients.run("fill_repository", *(node.folder for node in cluster.nodes), repository=REPOSITORY, tags=context.options.old_tags)

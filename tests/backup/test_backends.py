@@ -9,7 +9,7 @@ from tests.backup.site import BackupSite, layer_of
 from tests.content.images import make_image, make_index
 from tests.harness import wait_for
 from tests.harness.object_store import blob_key
-from tests.harness.released import LATEST, released_binary
+from tests.harness.released import released_binary
 
 
 def test_a_backup_says_what_it_lacks_of_an_adopted_bucket(kraken: str) -> None:
@@ -78,7 +78,7 @@ def test_an_s3_bucket_of_several_pages_is_saved_for_both_releases(kraken: str, l
         created = site.backup("create")
         assert (created["tags"], created["repositories"], created["blobs"], created["depends_on"]) == (1221, 121, 6, [])
         site.configure(backends=[])
-        for binary in (kraken, released_binary(site.folder, LATEST)):
+        for binary in (kraken, released_binary(site.folder)):
             site.kraken = binary
             site.restart(wipe=True)
             assert site.backup("restore", "--yes")["tags"] == 1221 and site.client("team-a/app119").can_pull(image)

@@ -225,13 +225,13 @@ def full_cache_makes_room(cluster, agent):
     return digests[3], contents[3]
 
 
-def cache_of_version_1_opens_whole(agent, digest, content):
+def cache_without_a_boot_id_opens_whole(agent, digest, content):
     assert agent.stop() == 0
     mark = os.path.join(agent.folder, "cache", "_clean")
     with open("/proc/sys/kernel/random/boot_id", encoding="ascii") as boot, open(mark, encoding="ascii") as left:
         assert left.read() == boot.read()
     with open(mark, "w", encoding="ascii") as file:
-        file.write("\n")  # as version 1 left it, without the boot's id
+        file.write("\n")
     agent.start()
     wait_for(agent.is_ready, 60, "the agent is back")
     assert agent.pull_blob("r/x", digest) == content
@@ -244,7 +244,7 @@ def test_disk_of_an_agent_that_rots_fills_up_and_is_taken_over(kraken):
         agent, neighbour = cluster.agents
         bad_byte_is_fetched_again(cluster, agent, neighbour)
         digest, content = full_cache_makes_room(cluster, neighbour)
-        cache_of_version_1_opens_whole(neighbour, digest, content)
+        cache_without_a_boot_id_opens_whole(neighbour, digest, content)
 
 
 def attach(node, repository, subject, kind):

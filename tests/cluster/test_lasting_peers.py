@@ -70,9 +70,7 @@ def is_listed(site: Cluster, agent: Agent, digest: str) -> bool:
 
 def test_released_agents_exchange_pieces_with_new_ones(kraken, tmp_path):
     with Site(kraken, nodes=1, agents=2) as site:
-        site.agents[0].binary = released_binary(str(tmp_path), "aaa4420")
-        site.deployed["agent"].pop("store")  # a percentage
-        site.write_config(site.agents[0])
+        site.agents[0].binary = released_binary(str(tmp_path))
         site.start()
         for seeder, downloader in (site.agents, reversed(site.agents)):
             image = push(site, "team-a/app", 4 * MB, 4 * MB)

@@ -15,7 +15,6 @@ from tests.harness import Agent, Cluster, Node, Production, wait_for
 from tests.harness.access import basic
 from tests.harness.client import request
 from tests.harness.images import MANIFEST_TYPES, OCI_MANIFEST, digest_of, image_manifest
-from tests.harness.released import released_binary
 
 OWN = {"x86_64": "amd64", "aarch64": "arm64"}[platform.machine()]
 REPOSITORY = "team-a/app"
@@ -120,22 +119,3 @@ def test_a_host_that_cannot_unpack_says_why(cluster: Production, kraken: str, tm
         assert cluster.run("block", digest, "--reason", "malware").returncode == 0
         assert "malware" in failures(cluster, blocked)[agent.name]
         wait_for(lambda: not runtime.open_pulls, 30, "the pull is cancelled")
-
-
-def test_the_previous_release_is_not_taken_to_have_unpacked(kraken: str, tmp_path: Path) -> None:
-    released = released_binary(str(tmp_path), "97493ef")
-    with Cluster(kraken, nodes=1, agents=1, max_replica=1) as cluster:
-        (node,), (agent,) = cluster.nodes, cluster.agents
-        agent.binary = released
-        push(cluster.start().nodes[0], "v1")
-        job_id = start(cluster, wait_for(lambda: node.status()["agents"], 30, "a heartbeat")[0]["name"], "v1")
-        wake(cluster, agent)
-        assert list(failures(cluster, job_id).values()) == ["the agent does not support --unpack; upgrade it"]
-    with Cluster(kraken, nodes=1, agents=0, max_replica=1) as cluster:
-        (node,) = cluster.nodes
-        for binary, cause in {released: "only downloads", kraken: "version 6"}.items():
-            node.binary = binary
-            push(cluster.start().nodes[0], "v1")
-            refused = cluster.run("preheat", "start", f"{REPOSITORY}:v1", "--agents", "host", "--unpack")
-            assert refused.returncode != 0 and cause in refused.stdout, refused.stdout
-            node.stop()

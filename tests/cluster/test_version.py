@@ -38,7 +38,9 @@ def test_nodes_and_agents_export_build_info(kraken: str, cluster: Production) ->
 def test_status_shows_each_build_in_a_mixed_cluster(kraken: str) -> None:
     version, commit = build_info(kraken)
     with Production(kraken, nodes=2, agents=0, settings={"backup": None}) as cluster:
-        cluster.kraken = released_binary(cluster.folder, "3a4cc6c")
+        cluster.kraken = released_binary(cluster.folder)
+        old_version, old_commit = build_info(cluster.kraken)
+        assert old_version != version
         cluster.nodes[1].start()
         cluster.kraken = kraken
         cluster.nodes[0].start()
@@ -46,8 +48,8 @@ def test_status_shows_each_build_in_a_mixed_cluster(kraken: str) -> None:
         for node in cluster.nodes:
             status = json.loads(cluster.run("status", "--host", node.host, "-o", "json").stdout)
             builds = {row["label"]: (row["version"], row.get("commit")) for row in status["nodes"]}
-            assert builds == {"origin0": (version, commit), "origin1": ("0.1.0", None)}
+            assert builds == {"origin0": (version, commit), "origin1": (old_version, old_commit)}
 
             table = cluster.run("status", "--host", node.host).stdout
             header, *rows = table[table.index("NODE ") :].splitlines()[:3]
-            assert [row[header.index("VERSION") :].strip() for row in rows] == [f"{version} ({commit})", "0.1.0"], table
+            assert [row[header.index("VERSION") :].strip() for row in rows] == [f"{version} ({commit})", f"{old_version} ({old_commit})"], table

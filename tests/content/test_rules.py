@@ -12,7 +12,6 @@ from tests.content.images import EVICTABLE_BYTES, Client, Image, make_image, mak
 from tests.content.sites import Site
 from tests.harness import digest_of, random_bytes, wait_for
 from tests.harness.disks import small_disk
-from tests.harness.released import released_binary
 from tests.harness.tools import Tools
 from tests.harness.upstream import Upstream
 
@@ -197,33 +196,3 @@ def test_an_origin_upload_survives_a_restore(site: Site) -> None:
     wait_for(lambda: list(Path(site.backend.root).glob("**/_layers/**/link")), 30, "the blob is linked in the bucket")
     site.restart(wipe=True)
     wait_for(lambda: node.origin("GET", blob).body == content, 30, "the blob is served")
-
-
-def test_content_of_version_2_is_migrated(kraken: str, tmp_path: Path) -> None:
-    with Site(kraken, backup=None) as site:
-        site.kraken = released_binary(str(tmp_path), "3a4cc6c")
-        cached, image = publish(site.upstream, make_image("cached"), "v1"), make_image("old", "sha512")
-        signature = make_image("signature", subject=image)
-        cache, client = site.start().client("upstream/app"), site.client("ci/app")
-        assert cache.resolve("v1") == cached.name and cache.can_pull(cached)
-        assert client.push(signature) == 201
-        site.push_durably("ci/app", image, "pr-1")
-
-        site.upstream.fault = "limited"
-        site.kraken = kraken
-        site.restart()
-
-        def has_row() -> bool:
-            return " upstream/app:v1\n    digest=" in site.run("inspect", "scan", "tag").stdout
-
-        assert cache.resolve("v1") == cached.name and not has_row()
-        wait_for(lambda: site.run("rollout", "finish").returncode == 0, 30, "the newest version is active")
-        wait_for(has_row, 30, "the cached tag has a row")
-        assert cache.can_pull(cached)
-
-        site.command("repair", "--backend")
-        wait_for(lambda: site.links("ci/app", signature)[1].exists(), 30, "the referrer is in the bucket")
-        wait_for(lambda: len(list(Path(site.backend.root).glob("_kraken/_aliases/*"))) == 3, 30, "the SHA-512 names are in the bucket")
-        assert site.backend.tag("upstream/app", "v1") is None
-        site.restart(wipe=True)
-        assert client.can_pull(image) and client.referrers(image) == [signature.name]

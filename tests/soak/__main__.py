@@ -10,7 +10,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.harness.cluster import DEFAULT_SHARDS
-from tests.harness.released import LATEST, released_binary
+from tests.harness.released import released_binary
 from tests.soak import usage
 from tests.soak.load import Load
 from tests.soak.site import Site
@@ -58,7 +58,7 @@ def main():
     parser.add_argument("--kraken", required=True, type=os.path.abspath)
     parser.add_argument("--minutes", type=float, default=60)
     arguments = parser.parse_args()
-    with tempfile.TemporaryDirectory() as directory, Site(released_binary(directory, LATEST), arguments.kraken, DEFAULT_SHARDS) as site:
+    with tempfile.TemporaryDirectory() as directory, Site(released_binary(directory), arguments.kraken, DEFAULT_SHARDS) as site:
         figures = soak(site.start(), arguments.minutes * 60)
     for name, values in ({"minute": [arguments.minutes * third / 3 for third in (1, 2, 3)]} | figures).items():
         if any(values):

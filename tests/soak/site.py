@@ -14,18 +14,17 @@ NODE_DISK = "640m"  # cached upstream layers are evicted only when it fills
 KEPT_TAGS = 12
 SETTINGS = {
     # Hours and days become minutes, so that the amount of data can level off.
-    "gc": {"hold": "60s", "grace": "30s"},
+    "gc": {"hold": "60s", "grace": "30s", "history": "3m", "cache_expiry": "5m"},
     "retention": [{"repositories": ["ci/**"], "tags": [{"match": "pr-.*", "keep": {"newest": KEPT_TAGS}}], "untagged": {"keep": {"pushed_within": "1m"}}}],
     "backup": {"keep_last": 2, "keep_days": 0},
     "tracker": {"peerstore": {"local": {"ttl": "5m"}}},
 }
-UPGRADED = {"gc": {"history": "3m", "cache_expiry": "5m"}}
 # At their defaults these take hours to fill, so a run would never reach cache eviction or log compaction.
 SMALL_LIMITS = {"metadata": {"block_cache": "2MB", "write_buffers": "8MB"}, "raft": {"log_keep_bytes": "64KB"}}
 
 
 class Site(Production):
-    """Starts with the released binary, and keeps that release's configuration after the upgrade, with UPGRADED."""
+    """Starts with the released binary, and keeps that release's configuration after the upgrade."""
 
     eviction = Production.eviction | {"above": 60, "down_to": 55, "idle": "60s", "interval": "10s"}
 
@@ -44,9 +43,7 @@ class Site(Production):
 
     def upgrade(self):
         """Yields after each step, so that the load meets every mixture of versions."""
-        self.settings = merged(self.settings, UPGRADED)
         for process in self.nodes + self.agents:
-            self.write_config(process)
             assert process.stop() == 0, process.name
             process.binary = self.upgraded
             self.wait_ready([process.start()])

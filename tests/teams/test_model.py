@@ -14,7 +14,7 @@ from tests.cluster.security.test_route_matrix import Identity, Target, try_route
 from tests.harness import request, wait_for
 from tests.harness.access import basic
 from tests.harness.production import ADMIN_RULE, AGENTS_RULE, RULES
-from tests.harness.released import LATEST, released_binary
+from tests.harness.released import released_binary
 from tests.harness.routes import routes_of
 from tests.teams.site import Build, Image, TeamSite
 
@@ -188,7 +188,7 @@ class Model:
 
 @pytest.fixture
 def site(kraken, tmp_path):
-    with TeamSite(released_binary(str(tmp_path), LATEST), nodes=3, agents=2) as cluster:
+    with TeamSite(released_binary(str(tmp_path)), nodes=3, agents=2) as cluster:
         yield cluster
 
 

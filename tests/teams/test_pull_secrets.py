@@ -43,7 +43,7 @@ def test_cached_or_not_a_private_image_needs_its_secret(site, scheme):
         assert [agent.api("GET", path).status for path in (f"/x/cache/{layer}", "/x/swarm", f"/namespace/{local}%2Fred%2Fapp/blobs/{layer}")] == [401, 200, 403]
         assert b"red/app" not in agent.api("GET", "/x/swarm").body
         assert site.node.registry("POST", f"/v2/team-a/app/blobs/uploads/?mount={layer}&from={local}/red/app", body=b"").status == 202
-        assert site.get(f"/v2/{local}/red/app/blobs/{layer}", tls=site.context_of(agent)).status == 403, "as for an agent of an earlier release"
+        assert site.get(f"/v2/{local}/red/app/blobs/{layer}", tls=site.context_of(agent)).status == 403, "an agent's certificate alone is not enough"
         assert b"red" not in agent.registry("GET", "/v2/_catalog").body
 
     check_others_get_nothing()
