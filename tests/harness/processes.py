@@ -41,11 +41,11 @@ class Process:
         assert self.process is not None, f"{self.name} is not running"
         return self.process
 
-    def start(self) -> Self:
+    def start(self, *options: str) -> Self:
         assert self.process is None, f"{self.name} is running"
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
-                [*self.prefix, self.binary or self.cluster.kraken, self.role, "--config", self.config],
+                [*self.prefix, self.binary or self.cluster.kraken, self.role, "--config", self.config, *options],
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
