@@ -171,9 +171,8 @@ def check_usage(site: Archive) -> None:
     """Nothing was counted twice or left out, in a repository whose images share no blob."""
     needed = set().union(*(pull_whole(site.nodes[0], *name.split("@")) for name in site.kept["manifests"] if name.startswith("library/multi@")))
     sizes = {name.split("@")[-1]: row["bytes"] for name, row in (site.kept["blobs"] | site.kept["manifests"]).items()}
-    site.command("quota", "set", "library/multi", "1GB")
-    (team,) = json.loads(site.command("usage", "library/multi", "-o", "json"))["teams"]
-    assert team["stored_bytes"] == sum(sizes[digest] for digest in needed)
+    (usage,) = json.loads(site.command("usage", "library/multi", "-o", "json"))["repositories"]
+    assert usage["stored_bytes"] == sum(sizes[digest] for digest in needed)
 
 
 def test_tags_of_a_backend_are_imported_without_delaying_readiness(kraken: str) -> None:
