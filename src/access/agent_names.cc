@@ -38,7 +38,6 @@ Result<NameHolder> from_setting(std::string_view text, std::type_identity<NameHo
 }
 
 net::Task<AgentNames::Seen> AgentNames::look(std::string name, WallTime now) {
-  KR_CO_CHECK(settings_.check_supported());
   KR_CO_TRY(const Setting row, co_await settings_.get(row_of(name)));
   const auto holder = kAgentNames.value_of(row);
   co_return Seen{.holder = holder && holder->until > now ? std::optional(*holder) : std::nullopt,

@@ -50,7 +50,6 @@ net::Task<void> JoinTokens::add(KnownToken token) {
 }
 
 net::Task<std::vector<KnownToken>> JoinTokens::list() {
-  KR_CO_CHECK(settings_.check_supported());
   KR_CO_TRY(const auto rows, co_await settings_.list(kJoinTokens.prefix));
   std::vector<KnownToken> out;
   for (const Setting& row : rows)
@@ -59,7 +58,6 @@ net::Task<std::vector<KnownToken>> JoinTokens::list() {
 }
 
 net::Task<void> JoinTokens::revoke(std::string id) {
-  KR_CO_CHECK(settings_.check_supported());
   const auto remove = [&](std::optional<std::string>& text) -> Result<> {
     if (!std::exchange(text, std::nullopt)) return fail(Code::kNotFound, "join token {} not found", id);
     return {};
@@ -68,7 +66,6 @@ net::Task<void> JoinTokens::revoke(std::string id) {
 }
 
 net::Task<KnownToken> JoinTokens::find(std::string id, std::string secret, WallTime now) {
-  KR_CO_CHECK(settings_.check_supported());
   KR_CO_TRY(const Setting row, co_await settings_.get(kJoinTokens.of(id)));
   auto token = kJoinTokens.value_of(row);
   if (!token || !equal_secrets(token->hash, Digest::of(secret).hex()))

@@ -70,9 +70,9 @@ struct ClientOptions {
   /// Whether a quorum was lost for good, so that references may be gone whose manifests are there: then nothing is deleted because nothing
   /// refers to it. Empty: no.
   std::function<bool()> references_lost = {};
-  /// Background work that a restore or backup holds back. Empty: none.
+  /// Background work that a backup, a restore or an upgrade holds back. Empty: none.
   struct Pauses {
-    bool deletion = false;  // garbage collection and retention
+    std::string_view deletion = {};  // why garbage collection and retention wait; empty: they do not
     bool outbound = false;  // write-back, replication and webhooks
   };
   std::function<Pauses()> pauses = {};

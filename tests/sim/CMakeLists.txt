@@ -22,7 +22,7 @@ set_tests_properties(sim_raft_mutants PROPERTIES TIMEOUT 600 LABELS "sim;mutants
 kraken_library(kraken_tests_sim_clients
   SOURCES whole/backing.cc whole/backing_process.cc whole/blobs.cc whole/bucket.cc whole/cached_images.cc whole/handlers.cc whole/images.cc
           whole/kept_tags.cc whole/mutants.cc whole/old_images.cc whole/undeleted_tags.cc
-  DEPS kraken_consensus_group kraken_src_metadata kraken_src_metadata_state kraken_src_tasks kraken_src_ring kraken_tests_sim_hooks)
+  DEPS kraken_consensus_group kraken_src_metadata kraken_src_metadata_state kraken_src_migrations kraken_src_tasks kraken_src_ring kraken_tests_sim_hooks)
 if(KRAKEN_LTO)
   target_compile_options(kraken_tests_sim_clients PRIVATE ${KRAKEN_OPTIONS_tests})
   set_target_properties(kraken_tests_sim_clients PROPERTIES KRAKEN_CODE "")  # the product's precompiled header is optimised

@@ -114,7 +114,7 @@ class Engine final : private ReplicaSet::Listener, private Router::Handler {
   LostSyncs lost_syncs_{peers_, topology_, replicas_};
   Fences fences_;
   Divergence divergence_{context_, peers_, topology_, replicas_, fences_};
-  RowRepair repair_{context_, peers_, router_, replicas_, catch_up_, fences_};
+  RowRepair repair_{context_, router_, replicas_, catch_up_, fences_};
   StatusReporter status_{context_, peers_,     topology_,     connectivity_, replicas_,
                          client_,  formation_, ring_changes_, mover_};
 

@@ -54,7 +54,7 @@ void Divergence::compare(Replica& replica) {
     const auto& [id, sample] = entry;
     if (sample.index > context_.applier.applied(replica.shard)) return false;
     const auto ours = context_.applier.digest_at(replica.shard, sample.index);
-    if (!ours || !ours->known()) return true;  // too old; the next sample will do
+    if (!ours) return true;  // too old; the next sample will do
     counters().digests_compared.add();
     state.votes.compared(id, sample.index, *ours, sample.digest, context_.now());
     compared = true;

@@ -22,9 +22,9 @@ namespace kraken::group {
 
 class RowRepair {
  public:
-  RowRepair(Context& context, const Peers& peers, Router& router, ReplicaSet& replicas, CatchUp& catch_up,
+  RowRepair(Context& context, Router& router, ReplicaSet& replicas, CatchUp& catch_up,
             Fences& fences)
-      : context_(context), peers_(peers), router_(router), replicas_(replicas), catch_up_(catch_up), fences_(fences) {}
+      : context_(context), router_(router), replicas_(replicas), catch_up_(catch_up), fences_(fences) {}
 
   /// Starts a round if one is needed and due.
   void check();
@@ -64,7 +64,6 @@ class RowRepair {
   void finish_round();
 
   Context& context_;
-  const Peers& peers_;
   Router& router_;
   ReplicaSet& replicas_;
   CatchUp& catch_up_;

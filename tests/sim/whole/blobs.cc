@@ -21,18 +21,22 @@ MetaInfo metainfo_of(const Digest& digest, uint64_t length, uint64_t piece_lengt
   return m;
 }
 
+net::Task<BlobCommitted> commit_blob(Client& client, size_t node, PushId push, uint64_t generation, MetaInfo metainfo) {
+  state::Commit commit;
+  commit.digest = metainfo.digest;
+  commit.push = push;
+  commit.generation = generation;
+  commit.holders = {Holder{store_of(node), fmt::format("node{}", node), false}};
+  commit.metainfo = std::move(metainfo);
+  commit.owners = 1;
+  return client.commit(std::move(commit));
+}
+
 net::Task<BlobCommitted> push_blob(Client& client, size_t node, Digest digest, MetaInfo metainfo,
                                    std::optional<Repository> repository) {
   const PushId push = client.new_mark();
   KR_CO_TRY(const BlobRow row, co_await client.arrive(digest, push, std::move(repository)));
-  state::Commit commit;
-  commit.digest = digest;
-  commit.push = push;
-  commit.generation = row.generation;
-  commit.holders = {Holder{store_of(node), fmt::format("node{}", node), false}};
-  commit.metainfo = std::move(metainfo);
-  commit.owners = 1;
-  co_return co_await client.commit(std::move(commit));
+  co_return co_await commit_blob(client, node, push, row.generation, std::move(metainfo));
 }
 
 }  // namespace kraken::sim::whole

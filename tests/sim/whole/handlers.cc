@@ -215,14 +215,6 @@ net::Task<void> list_tags(CallPtr call) {
   co_return Result<>();
 }
 
-/// By a node that knows version 1 alone.
-net::Task<void> push_as_before(CallPtr call) {
-  ClientOptions options = client_options(call->world, call->request.patience);
-  options.version = [] { return 1u; };
-  Client client(call->port, call->world.shards, call->world.blocks, std::move(options));
-  co_return co_await push_old(client, call->request.node);
-}
-
 net::Task<void> body(CallPtr call) {
   using What = Handlers::What;
   switch (call->request.what) {
@@ -242,7 +234,7 @@ net::Task<void> body(CallPtr call) {
     case What::kDeleteLayer: return delete_layer(call->client, call->request.number);
     case What::kSweepGarbage: return sweep_garbage(call->client, call->request.number);
     case What::kRunGarbage: return run_garbage(call->client, call->request.number);
-    case What::kPushOld: return push_as_before(call);
+    case What::kPushOld: return push_old(call->client, call->request.node);
     case What::kWalkOld: return walk_old(call->client, call->request.number);
     case What::kUndeleted: return change_undeleted(call->client, call->request.node, call->request.number);
     case What::kCached: return change_cached(call->client, call->request.node, call->request.number);

@@ -4,12 +4,13 @@
 
 #include "src/core/manifest.h"
 #include "src/metadata/manifest_push.h"
-#include "src/metadata/upgrade_walk.h"
+#include "src/migrations/walk.h"
 #include "tests/sim/whole/blobs.h"
 
 namespace kraken::sim::whole {
 
 using namespace metadata;
+using namespace migrations;
 
 namespace {
 
@@ -48,6 +49,37 @@ net::Task<std::string> read_old(Repository, Digest digest) {
   co_return fail(Code::kNotFound, "no manifest {}", digest.str());
 }
 
+template <class Command>
+net::Task<state::Outcome> accepted(Client& client, Command command) {
+  KR_CO_TRY(auto outcome, co_await client.propose(command));
+  if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, Command::kWire.name));
+  co_return outcome;
+}
+
+/// Arrive, unlike ArriveIn, gives the blob no collection task.
+net::Task<void> push_unwatched(Client& client, size_t node, Digest digest) {
+  const PushId push = client.new_mark();
+  KR_CO_TRY(const auto arrived, co_await accepted(client, state::Arrive{digest, push, client.options().hold}));
+  KR_CO_CHECK(co_await commit_blob(client, node, push, arrived.blob->generation, metainfo_of(digest, 100, 100)));
+  co_return Result<>();
+}
+
+/// The index references its image as a blob, so nothing references the image's configuration.
+net::Task<void> put_bare_index(Client& client, OldIndex old) {
+  KR_CO_TRY(const Duration now, co_await client.tick(client.shards().of(old.repository)));
+  state::PutManifest put;
+  put.repository = old.repository;
+  put.manifest = old.index;
+  put.push = client.new_push(now);
+  put.media_type = media_type::kOciIndex;
+  put.size = 100;
+  put.references = {old.image};
+  for (const Digest& digest : {old.image, old.index})
+    KR_CO_CHECK(co_await accepted(client, state::AddRef{digest, {old.repository, old.index, put.push}}));
+  KR_CO_CHECK(co_await accepted(client, std::move(put)));
+  co_return Result<>();
+}
+
 }  // namespace
 
 std::vector<Digest> below_old_index(const Digest& manifest) {
@@ -72,14 +104,8 @@ net::Task<void> push_old(Client& client, size_t node) {
     KR_CO_TRY(const auto found, co_await client.get_manifest(old.repository, old.index));
     if (found.row) continue;
     for (const Digest& digest : {old.config, old.image, old.index, old.loose})
-      KR_CO_CHECK(co_await push_blob(client, node, digest, metainfo_of(digest, 100, 100)));
-    ManifestPush push;
-    push.repository = old.repository;
-    push.manifest = old.index;
-    push.media_type = media_type::kOciIndex;
-    push.size = 100;
-    push.references = {old.image};  // version 1 looked no deeper
-    KR_CO_CHECK(co_await push_manifest(client, std::move(push)));
+      KR_CO_CHECK(co_await push_unwatched(client, node, digest));
+    KR_CO_CHECK(co_await put_bare_index(client, old));
   }
   co_return Result<>();
 }

@@ -1,4 +1,4 @@
-// What version 1 left behind: indexes whose images it took as blobs, and blobs that nothing names; and the walk that
+// Data for the migrations: indexes whose images are only blobs, and blobs that nothing names; and the walk that
 // finds out which is which. images.h has what must hold of it.
 #pragma once
 
@@ -9,7 +9,7 @@
 
 namespace kraken::sim::whole {
 
-/// Indexes with all that they need, and a blob beside each. `client` is one of version 1.
+/// Indexes with all that they need, and a blob beside each.
 net::Task<void> push_old(metadata::Client& client, size_t node);
 /// A shard's walk as far as it goes, once all of those indexes are there; `number` draws which.
 net::Task<void> walk_old(metadata::Client& client, uint64_t number);

@@ -50,7 +50,7 @@ TEST_F(Process, MetricsAreInPrometheusFormat) {
   EXPECT_EQ(200, reply.status);
   EXPECT_THAT(reply.header("Content-Type"), HasSubstr("version=0.0.4"));
   EXPECT_THAT(reply.body, HasSubstr("kr_test_things_total 3"));
-  EXPECT_THAT(reply.body, HasSubstr("kr_process_resident_bytes"));
+  EXPECT_THAT(reply.body, HasSubstr("\nprocess_resident_memory_bytes"));
 }
 
 TEST_F(Process, GaugesAreSetBeforeEachScrape) {
