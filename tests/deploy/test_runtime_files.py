@@ -132,7 +132,7 @@ def test_a_refusal_changes_nothing(host):
     assert "--yes" in host.run("configure --runtime k3s", code=1)
     host.run("configure --yes --registry ../x", code=2)
     host.server.cluster = None
-    assert "registries" in host.run("configure --yes --runtime k3s", code=4)
+    assert "no list of registries" in host.run("configure --yes --runtime k3s", code=4)
     host.server.header = "Another-Server"
     assert "no agent serves pulls" in host.run("configure --yes --runtime k3s", code=4)
     assert host.snapshot() == before
