@@ -52,17 +52,17 @@ def test_unfit_hosts_and_settings_stop_nothing(sandbox, deb):
 def test_the_mirrors_follow_the_settings_without_restarts(sandbox, deb):
     *nodes, agent = boot(sandbox, deb, 4)
     agent.run("sudo mkdir /etc/containerd")
-    write_env(sandbox, nodes, [agent], MIRROR_REGISTRIES="docker.io", BACKUP_DIR="/mnt/shared/kraken", CLUSTER_LB_PROXY="lb.test:5000")
+    write_env(sandbox, nodes, [agent], MIRROR_REGISTRIES="first.test", BACKUP_DIR="/mnt/shared/kraken", CLUSTER_LB_PROXY="lb.test:5000")
     sandbox.run(DEPLOY)
     mirrors = "ls /etc/containerd/certs.d"
     before = agent.run(f"sudo kraken runtime check >/dev/null; {mirrors}")
 
     nodes[1].run("sudo umount /mnt/shared")
     pids = [node.main_pid() for node in nodes]
-    assert f"warning: {nodes[1]}: /mnt/shared/kraken is not shared" in sandbox.run(f"MIRROR_REGISTRIES=quay.io CLUSTER_LB_PROXY= {DEPLOY}")
-    assert set(agent.run(mirrors).split()) ^ set(before.split()) == {"docker.io", "quay.io"}
+    assert f"warning: {nodes[1]}: /mnt/shared/kraken is not shared" in sandbox.run(f"MIRROR_REGISTRIES=second.test CLUSTER_LB_PROXY= {DEPLOY}")
+    assert set(agent.run(mirrors).split()) ^ set(before.split()) == {"first.test", "second.test"}
     assert [node.main_pid() for node in nodes] == pids
-    assert "does not match the list" in agent.run("sudo rm -r /etc/containerd/certs.d/quay.io; sudo kraken doctor", code=1)
+    assert "does not match the list" in agent.run("sudo rm -r /etc/containerd/certs.d/second.test; sudo kraken doctor", code=1)
 
     sandbox.run(DEPLOY)
     assert agent.run(mirrors) == before
