@@ -100,7 +100,7 @@ class Setter {
         }
       }
     }
-    const std::string hint = nearest.empty() ? "`kraken config print` lists the valid keys"
+    const std::string hint = nearest.empty() ? "`kraken config print` lists the valid keys. If a previous release accepted it, read its upgrade step in CHANGELOG.md before you remove it"
                                              : fmt::format("did you mean {}?", nearest);
     return fmt::format("{}: unknown key {}; {}", value.where(), path, hint);
   }

@@ -59,7 +59,8 @@ class AdminSession {
   Result<T> parse(const std::string& response) const {
     auto message = parse_message<T>(response);
     if (message) return message;
-    return fail(Code::kProtocol, "the server at {}:{} is not a kraken node ({}); check the address and port in --host",
+    return fail(Code::kProtocol,
+                "the server at {}:{} is not a kraken node of 0.6.0 or later ({}); check the address and port in --host",
                 node.host, node.port, message.error().detail);
   }
 

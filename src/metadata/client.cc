@@ -37,7 +37,7 @@ PushId Client::new_push(Duration repository_time) const { return {repository_tim
 // ---- the two ways in
 
 net::Task<state::Outcome> Client::submit(std::optional<ShardId> shard, std::string_view name, bool is_new, std::string command) {
-  if (options_.may_propose) KR_CO_CHECK(options_.may_propose());
+  KR_CO_CHECK(may_propose());
   if (is_new && !is_upgrade_finished())
     co_return fail(Code::kUnavailable, "{} is unavailable until the upgrade is finished; upgrade every node, then run `kraken rollout finish`", name);
   if (!shard) co_return fail(Code::kInternal, "{}: the command needs an explicit shard", name);

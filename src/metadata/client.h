@@ -184,6 +184,8 @@ class Client {
   QuotaPort* quota_of(const Repository& repository) const;
   /// Whether every node knows what is marked as new (state/wire.h). Features ask nothing else about versions.
   bool is_upgrade_finished() const { return !options_.is_upgrade_finished || options_.is_upgrade_finished(); }
+  /// kUnavailable, with the reason, while this node proposes nothing.
+  Result<> may_propose() const { return options_.may_propose ? options_.may_propose() : Result<>(); }
 
   // ---- tags and manifests
   net::Task<TagFound> get_tag(Repository repository, TagName tag, Read read = Read::kLinearizable);

@@ -35,7 +35,8 @@ Result<> check_rules(const config::NodeConfig& config);
 
 /// Why nothing is deleted while the setting kDeletionPaused exists.
 inline constexpr std::string_view kPausedSinceUpgrade =
-    "deletion is paused since the upgrade; `kraken gc run` starts it";
+    "deletion is paused since the upgrade, because it would remove blobs that no manifest references; read "
+    "CHANGELOG.md, then `kraken gc run` starts it";
 /// Removes that setting, and waits until `followed` has heard of it.
 net::Task<> resume_deletion(metadata::Client& client, const metadata::SettingsFollower& followed);
 

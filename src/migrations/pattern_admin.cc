@@ -29,8 +29,9 @@ Result<> verdict(const Result<bool>& has_admins) {
   if (*has_admins) return {};
   return fail(Code::kDenied,
               "access.rules has `admin` on a pattern. In this cluster that allowed only preheating, but this release "
-              "would make team administrators of it: write `preheat` instead, or move the rule to `kraken grant`. "
-              "You may write `admin` again after `kraken rollout finish`");
+              "would make team administrators, who can grant permissions and delete repositories. To keep the "
+              "permissions as they are, write `preheat` instead. If you want team administrators, then use `kraken "
+              "grant`, or write `admin` again after `kraken rollout finish`");
 }
 
 Result<bool> has_team_admins(const std::filesystem::path& directory) {

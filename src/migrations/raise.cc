@@ -2,6 +2,8 @@
 
 #include <fmt/ranges.h>
 
+#include <algorithm>
+
 #include "consensus/group/node.h"
 #include "consensus/group/system_state.h"
 #include "src/base/log.h"
@@ -50,8 +52,9 @@ std::string why_not_raised(const group::Node& groups) {
   if (ring->epoch == 0 || ring->version >= kPreviousVersion) return {};
   std::vector<std::string> waits_for = groups.membership().rollout.waits_for;
   if (waits_for.empty()) return fmt::format("the stored data of cluster version {} is being upgraded", ring->version);
-  for (const group::PeerStatus& peer : groups.peers())
-    if (!peer.refused.empty()) waits_for.push_back(peer.refused);
+  const auto peers = groups.peers();
+  const auto refused = std::ranges::find_if(peers, [](const auto& peer) { return !peer.refused.empty(); });
+  if (refused != peers.end()) waits_for.push_back(refused->refused);
   return fmt::format(
       "the stored data is of cluster version {}, and is upgraded once every node runs this release; waiting for: {}",
       ring->version, fmt::join(waits_for, "; "));

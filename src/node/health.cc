@@ -94,6 +94,8 @@ std::string Health::not_serving() {
 }
 
 admin::Reason Health::why_no_pushes() const {
+  if (!metadata_.why_not_upgraded().empty())
+    return {"upgrade", "pushes are refused until every node runs this release and the stored data is upgraded"};
   for (const FullDisk& disk : full_disks())
     if (!disk.others_have_room)
       return disk.reason("pushes are refused: ", ", and the other nodes have no space either");

@@ -50,7 +50,7 @@ int load(Words words, bool print) {
     doubts = loaded->doubts;
     if (const config::Access& settings = loaded->config.access; settings.is_on()) {
       std::ranges::copy(config::issuer_warnings(settings.issuers), std::back_inserter(warnings));
-      if (const auto rules = migrations::check_rules(loaded->config); !rules) doubts.push_back(rules.error().detail);
+      if (const auto rules = print ? Result<>() : migrations::check_rules(loaded->config); !rules) return report(rules.error()), kExitConfig;
       if (const auto files = access::check_files(settings); !files) doubts.push_back(files.error().detail);
       if (const auto audit = access::check_audit_file(settings.audit.file); !audit) doubts.push_back("access.audit.file: " + audit.error().detail);
     }

@@ -64,7 +64,7 @@ net::Task<std::string> adopt(const StatusDeps& cluster, api::Ring::Force request
 
 net::Task<std::string> finish_rollout(const StatusDeps& cluster) {
   const std::uint32_t next = group::kKnownVersion;
-  if (auto serving = cluster.metadata->options().may_propose(); !serving) co_return refusal(std::move(serving));
+  if (auto serving = cluster.metadata->may_propose(); !serving) co_return refusal(std::move(serving));
   if (auto raised = co_await cluster.groups->raise_version(next); !raised) co_return refusal(std::move(raised));
   co_return fmt::format("cluster version {} is active; older binaries can no longer join\n", next);
 }

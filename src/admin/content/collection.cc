@@ -29,6 +29,7 @@ double seconds(Duration time) { return std::chrono::duration<double>(time).count
 
 /// Empty: it goes on.
 std::string why_off(const CollectionDeps& deps) {
+  if (const auto serving = deps.metadata->may_propose(); !serving) return serving.error().detail;
   if (deps.metadata->references_lost())
     return "the cluster was recovered from quorum loss, so blob references may be missing; run `kraken repair images`";
   if (deps.is_disabled) return "gc.disabled is set";

@@ -10,7 +10,8 @@ std::span<const ProblemKind> problem_kinds() {
       {"no_leader", "page", "kraken status --watch", "Some metadata shards cannot accept writes.",
        "Start the stopped nodes. If most disks are permanently lost, stop the surviving nodes and run `kraken repair "
        "--offline recover`, which previews the recovery, or restore a backup. See docs/operations/quorum-loss.md."},
-      {"no_pushes", "page", "kraken doctor", "All disks are full, or too few nodes are reachable to store a blob.",
+      {"no_pushes", "page", "kraken doctor",
+       "All disks are full, too few nodes are reachable to store a blob, or an upgrade waits for a node.",
        "Free disk space, or start the stopped nodes."},
       {"pulls_failing", "page", "kraken doctor", "Pulls keep failing on the side of the nodes or agents.",
        "Resolve any other problem first. Otherwise follow the error in the message; it often names an upstream or a "

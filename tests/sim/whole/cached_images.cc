@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "src/migrations/count_usage.h"
 #include "src/tasks/cache_expiry.h"
 #include "src/tasks/garbage_run.h"
 #include "src/tasks/leftovers.h"
@@ -57,10 +58,9 @@ net::Task<void> collect_now(Client& client, state::Task task) {
 
 /// The nodes' own jobs, on the shard of the cached images or on any.
 net::Task<void> run_upkeep(Client& client, uint64_t number) {
-  if (!client.has_upkeep()) co_return Result<>();
   const ShardId shard = client.shards().at(static_cast<uint32_t>((number >> 8) % client.shards().count()));
   jobs::Run run({});
-  if (number % 4 == 0) co_return co_await tasks::count_manifests(client, shard);
+  if (number % 4 == 0) co_return co_await migrations::count_manifests(client, shard);
   if (number % 4 == 1) {
     const tasks::Leftovers leftovers(client, nullptr, std::chrono::days(90));
     co_return co_await leftovers.remove(run, shard);
