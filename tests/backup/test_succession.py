@@ -113,7 +113,7 @@ def test_the_backup_of_each_release_restores(kraken: str, tmp_path: Path, releas
     saved = kept["version3"]["backup"]["blobs"]
     with BackupSite(kraken, backends=[], backup={"to": str(tmp_path / "backups")}) as site:
         node = site.start().nodes[0]
-        assert ("lacks tag history" in site.command("backup", "verify")) == (release == "aaa4420")
+        assert ("has no list of backends" in site.command("backup", "verify")) == (release == "aaa4420")
         restored = site.backup("restore", "--yes", "--take-over")
         site.backup("resume", "--yes")
         served = {name: digest_of(node.pull_manifest(*name.split(":")).body) for name, tag in kept["tags"].items() if tag["digest"] in saved}

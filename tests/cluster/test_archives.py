@@ -96,7 +96,7 @@ def test_the_raise_waits_for_a_late_node(kraken: str) -> None:
         assert early[0].put_tag("library/app:late", site.kept["tags"]["library/app:v1"]["digest"]).status == 503
         assert early[1].registry("POST", f"/v2/library/app/blobs/uploads/?digest={digest_of(b'late')}", body=b"late").status == 503
         refused = site.run("rollout", "finish")
-        assert refused.returncode != 0 and "origin2" in refused.stdout, refused
+        assert refused.returncode == 4 and "once every node runs this release" in refused.stdout, refused
         assert site.versions() == {4} and not any(node.is_ready() for node in early)
 
         late.start()
@@ -146,7 +146,7 @@ def test_the_first_collection_waits_for_an_operator(kraken: str, archive: str) -
 @pytest.mark.parametrize(("archive", "step"), [(INDEX, "raised"), (INDEX, "walk"), (ELSEWHERE, "elsewhere"), ("a5d0580", "usage")])
 def test_a_migration_resumes_after_all_nodes_are_killed(kraken: str, archive: str, step: str) -> None:
     words = ["migration.raised"] if step == "raised" else ["migration.done", f"name={step} "]
-    with Archive(kraken, archive, **({"gc": QUICK_GC} if archive == INDEX else {})) as site:
+    with Archive(kraken, archive, log={"level": "debug"}, **({"gc": QUICK_GC} if archive == INDEX else {})) as site:
 
         def logged() -> int:
             return sum(all(word in line + " " for word in words) for node in site.nodes for line in node.log_text().splitlines())
@@ -216,7 +216,7 @@ def test_a_lost_member_does_not_block_the_raise(kraken: str, remedy: str) -> Non
         site.check_promises()
         site.wait_until_migrated()
         site.command("repair")
-        ring = site.nodes[0].status()["ring"]
+        ring = request("GET", site.nodes[0].host, 14002, "/status?scope=node").json()["ring"]
         assert sorted(one["host"] for one in ring["nodes"] if one["state"] == "active") == [node.host for node in site.nodes], ring
         assert all(sum(node.has_file(digest) for node in site.nodes) >= 2 for digest in site.kept["blobs"])
         site.check_replicas()
