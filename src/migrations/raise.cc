@@ -70,9 +70,4 @@ net::Task<> raise_cluster(const Deps& deps) {
   co_return Result<>();
 }
 
-net::Task<> resume_deletion(metadata::Client& client, const metadata::SettingsFollower& followed) {
-  KR_CO_CHECK(co_await client.settings().erase(metadata::kDeletionPaused.of()));
-  co_return co_await followed.catch_up(client.settings(), metadata::kDeletionPaused.of());
-}
-
 }  // namespace kraken::migrations

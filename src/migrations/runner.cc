@@ -5,6 +5,7 @@
 #include "src/jobs/scheduler.h"
 #include "src/metadata/client_ask.h"
 #include "src/migrations/count_usage.h"
+#include "src/migrations/deletion_pause.h"
 #include "src/migrations/import_elsewhere.h"
 #include "src/migrations/raise.h"
 #include "src/migrations/walk.h"
@@ -32,6 +33,21 @@ net::Task<bool> walk_unless_references_lost(const Deps& deps, ShardId shard) {
   co_return co_await walk_shard(deps.client, deps.read, shard);
 }
 
+/// Covers all shards, because nodes of 0.6.0 may lead them. Ends with the pause, or with the way back.
+net::Task<> keep_collection_postponed(metadata::Client& client) {
+  while (!client.is_upgrade_finished()) {
+    const auto paused = co_await client.settings().get(metadata::kDeletionPaused.of());
+    if (paused && !paused->exists()) break;
+    for (std::uint32_t i = 0; paused && i < client.shards().count(); ++i) {
+      const auto done = co_await postpone_collection(client, client.shards().at(i));
+      if (!done && done.error().code == Code::kCancelled) co_return done;
+      if (!done) log::warn("migration.failed", "name=pause error=\"{}\"", done.error().to_string());
+    }
+    KR_CO_CHECK(co_await net::sleep_for(kLookInterval));
+  }
+  co_return Result<>();
+}
+
 }  // namespace
 
 net::Task<bool> is_migrated(metadata::Client& client, ShardId shard) {
@@ -52,7 +68,7 @@ net::Task<> Runner::run() {
   spawn("usage", [this](ShardId shard) { return to_its_end(count_manifests(deps_.client, shard)); });
   if (deps_.client.options().importer != nullptr)
     spawn("elsewhere", [this](ShardId shard) { return to_its_end(import_elsewhere(deps_.client, shard)); });
-  co_return Result<>();
+  co_return co_await keep_collection_postponed(deps_.client);
 }
 
 net::Task<> Runner::run_on_led_shards(std::string_view name, Step step) const {

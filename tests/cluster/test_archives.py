@@ -2,15 +2,17 @@
 
 import json
 import os
+import re
 import shutil
 import signal
 import time
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from tests.cluster.archive import Archive, pull_whole
-from tests.cluster.test_upgrade import roll_under_load
+from tests.cluster.test_upgrade import replace, roll_under_load
 from tests.harness import SLACK, Cluster, Node, digest_of, request, wait_for
 from tests.harness.disks import blobs_on_disk
 from tests.harness.health import status_of
@@ -97,6 +99,8 @@ def test_the_raise_waits_for_a_late_node(kraken: str) -> None:
         assert early[1].registry("POST", f"/v2/library/app/blobs/uploads/?digest={digest_of(b'late')}", body=b"late").status == 503
         refused = site.run("rollout", "finish")
         assert refused.returncode == 4 and "once every node runs this release" in refused.stdout, refused
+        assert "pushes are refused" in site.run("status").stdout.splitlines()[0]
+        assert "Garbage collection: off" in site.run("gc", "status").stdout
         assert site.versions() == {4} and not any(node.is_ready() for node in early)
 
         late.start()
@@ -111,6 +115,7 @@ def collect_garbage(site: Archive) -> None:
     needed = set().union(*(pull_whole(site.nodes[0], *name.split("@")) for name in site.kept["manifests"]))
     garbage = set(site.kept["blobs"]) - needed
     assert garbage and garbage <= blobs_on_disk(site)
+    assert garbage <= set(re.findall(r"collect digest=(\S+)", site.rows("task"))), "as the changelog lists them"
     site.command("gc", "run")
     assert "paused" not in site.command("gc", "status")
     wait_for(lambda: blobs_on_disk(site) <= needed, 60, "what no manifest reaches is gone", interval=0.2)
@@ -141,6 +146,25 @@ def test_the_first_collection_waits_for_an_operator(kraken: str, archive: str) -
         collect_garbage(site)
         site.kill()
         assert "paused" not in site.start().command("gc", "status")
+
+
+def test_nodes_of_the_latest_release_do_not_collect_during_the_pause(kraken: str, tmp_path: Path) -> None:
+    old = released_binary(str(tmp_path))
+    with Archive(old, INDEX, gc={"hold": "1h", "grace": "1s"}) as site:
+
+        def waiting() -> dict[str, Any]:
+            return json.loads(site.command("gc", "status", "-o", "json", "--host", site.nodes[1].host))["waiting"]
+
+        def is_postponed() -> bool:
+            garbage = waiting()
+            return garbage["blobs"] == len(site.kept["garbage"]) and garbage["next_s"] > 365 * 86400
+
+        replace(site, site.start().nodes[:1], kraken)
+        wait_for(is_postponed, 60, "a node of the latest release sees no collection coming", interval=0.2)
+        replace(site, site.nodes[:1], old)
+        assert is_postponed(), "also after a rollback"
+        site.command("gc", "run")
+        assert waiting()["next_s"] <= 3600
 
 
 @pytest.mark.parametrize(("archive", "step"), [(INDEX, "raised"), (INDEX, "walk"), (ELSEWHERE, "elsewhere"), ("a5d0580", "usage")])
