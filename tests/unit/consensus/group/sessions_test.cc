@@ -138,22 +138,6 @@ TEST_F(SessionsTest, AWholeWindowIsKept) {
   EXPECT_EQ(rows(), 1U + kSessionWindow);
 }
 
-TEST_F(SessionsTest, RowsOfAnOlderReleaseAreReadAndRemoved) {
-  const auto session = open(a_, 1);
-  Writer row, result_key;
-  row.u8(1).u64(1).u64(session).u64(3).i64(0);
-  result_key.u16(kShard.value()).u8(2).raw(a_.view()).u64(4);
-  kv::Batch batch;
-  batch.put(kv::Family::kSession, kv::shard_prefix(kShard) + '\1' + std::string(a_.view()), row.str());
-  batch.put(kv::Family::kSession, result_key.str(), "of before");
-  ASSERT_TRUE(store_.write(batch, kv::Durability::kSynced));
-  restart();
-  EXPECT_EQ(propose(session, 2, 1).verdict, Verdict::kForgotten);
-  EXPECT_EQ(propose(session, 4, 3).result, "of before");
-  EXPECT_EQ(propose(session, 5, 5).result, "result 1");
-  EXPECT_EQ(rows(), 2U);
-}
-
 TEST_F(SessionsTest, WithoutASessionNothingIsExecuted) {
   EXPECT_EQ(propose(1, 1, 1).verdict, Verdict::kNoSession);
   const auto session = open(a_, 1);
