@@ -22,8 +22,7 @@ namespace kraken::group {
 
 class RowRepair {
  public:
-  RowRepair(Context& context, Router& router, ReplicaSet& replicas, CatchUp& catch_up,
-            Fences& fences)
+  RowRepair(Context& context, Router& router, ReplicaSet& replicas, CatchUp& catch_up, Fences& fences)
       : context_(context), router_(router), replicas_(replicas), catch_up_(catch_up), fences_(fences) {}
 
   /// Starts a round if one is needed and due.

@@ -102,8 +102,7 @@ Result<SnapshotManifest> decode_manifest(std::string_view bytes) {
 Result<SnapshotManifest> export_tables(const kv::View& view, ShardId shard, const raft::SnapMeta& meta,
                                        std::size_t file_bytes, const TableSink& sink) {
   KR_TRY(const AppliedState applied, load_applied(view, shard));
-  SnapshotManifest manifest{
-      .shard = shard, .meta = meta, .state_digest = applied.digest.hex(), .files = {}};
+  SnapshotManifest manifest{.shard = shard, .meta = meta, .state_digest = applied.digest.hex(), .files = {}};
   TableWriter writer(sink, file_bytes, manifest);
   Result<> written;
   KR_CHECK(kv::export_shard(view, shard, [&](kv::Family family, std::string_view key, std::string_view value) {

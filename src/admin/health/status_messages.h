@@ -298,9 +298,9 @@ struct NodeStatus {
     KR_REQUIRED(uploads, repair, agents_seen, torrents_seen, commit, rollout, hashring, closed_ports)
     KR_REQUIRED(failure_tolerance, traffic, problems, counters, agents_known)
     KR_ADDED(last_hour)
-        KR_SPARSE(not_ready, not_ready_code, takes_no_pushes, takes_no_pushes_code, backends, remotes, conflicts)
-            KR_SPARSE(certificate, users_file, audit_log, open_peers, foreign_backends, certificates, links, zone)
-                KR_SPARSE(pull_secrets, notes, fenced, tasks, backend_states, agents, shards)
+    KR_SPARSE(not_ready, not_ready_code, takes_no_pushes, takes_no_pushes_code, backends, remotes, conflicts)
+    KR_SPARSE(certificate, users_file, audit_log, open_peers, foreign_backends, certificates, links, zone)
+    KR_SPARSE(pull_secrets, notes, fenced, tasks, backend_states, agents, shards)
   }
 };
 

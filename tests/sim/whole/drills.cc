@@ -215,14 +215,17 @@ void Drills::upgrade() {
   group::Engine& engine = first.process().engine();
   for (const auto& node : world_.nodes) {
     if (node.get() == &first || !world_.membership.in_ring(node->number())) continue;
-    require(!engine.ring_changes().raise_version(group::kKnownVersion), invariant_, "the version can be raised while an old binary runs");
+    require(!engine.ring_changes().raise_version(group::kKnownVersion), invariant_,
+            "the version can be raised while an old binary runs");
     install(*node, group::kKnownVersion);
   }
-  await("the version can be raised", [&] { return engine.ring_changes().raise_version(group::kKnownVersion).has_value(); });
+  await("the version can be raised",
+        [&] { return engine.ring_changes().raise_version(group::kKnownVersion).has_value(); });
   const auto pending = std::make_shared<group::Pending>();
   pending->deadline = MonotonicTime::max();
   pending->finish = [](const Result<std::string>&) {};
-  engine.propose(kSystemShard, encode(group::SystemCommand(*engine.ring_changes().raise_version(group::kKnownVersion))), pending);
+  engine.propose(kSystemShard, encode(group::SystemCommand(*engine.ring_changes().raise_version(group::kKnownVersion))),
+                 pending);
   await("the version is raised", [&] { return engine.topology().ring()->version == group::kKnownVersion; });
   wait(ms(100));
   install(*voters_[1], group::kPreviousVersion);

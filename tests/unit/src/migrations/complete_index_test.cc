@@ -1,6 +1,7 @@
 // An index whose images are only blobs gets the references that hold what it reaches.
 
 #include "src/migrations/complete_index.h"
+
 #include "tests/unit/src/metadata/manifests.h"
 
 namespace kraken::metadata::test {

@@ -1,6 +1,8 @@
 // Blobs without collection tasks, and indexes without rows for their images: nothing that a tag reaches goes, and
 // nothing that nobody names stays.
 
+#include "src/migrations/walk.h"
+
 #include <gtest/gtest.h>
 
 #include <boost/asio/io_context.hpp>
@@ -8,7 +10,6 @@
 
 #include "src/core/manifest.h"
 #include "src/metadata/client_ask.h"
-#include "src/migrations/walk.h"
 #include "tests/unit/src/metadata/fake_port.h"
 
 namespace kraken::migrations {
