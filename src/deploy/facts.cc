@@ -68,6 +68,9 @@ std::vector<std::string> obstacles(const Goal& goal, const HostGoal& host, const
     add("it trusts another CA; put that cluster's CA directory at state/pki");
   } else if (is_node && facts.is_running() && ca != goal.ca) {
     add("ENABLE_TLS differs from the running node; set it to match, or migrate first (docs/guides/tls.md)");
+  } else if (goal.is_open && facts.get("logins") == "yes") {
+    add("it has logins, which ENABLE_AUTH=false would end; set ENABLE_AUTH=true or, to open the cluster, first run "
+        "`systemctl stop kraken-node` on all nodes");
   }
   return found;
 }

@@ -28,15 +28,19 @@ struct Goal {
   std::vector<HostGoal> nodes;
   std::vector<HostGoal> agents;
   std::string ssh = "ssh";  // with the site's options, for commands that the operator is told to run
+  bool is_open = false;     // ENABLE_AUTH is false
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Goal, version, architecture, package, ca, members, nodes, agents, ssh)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Goal, version, architecture, package, ca, members, nodes, agents, ssh, is_open)
 
 /// Whether it is 0.6.0 or later. Only such nodes can be deployed, or share a cluster with this release.
 inline bool is_supported_release(const std::string& release) { return ::strverscmp(release.c_str(), "0.6") >= 0; }
 
+/// Whether it is 0.6, which refuses the keys that were added since.
+inline bool is_previous_release(std::string_view release) { return release.starts_with("0.6."); }
+
 /// Whether deploying the release is possible at that cluster version. True for one that this binary does not know.
 inline bool supports_cluster_version(std::string_view release, std::uint32_t cluster_version) {
-  return !release.starts_with("0.6.") || cluster_version < 7;
+  return !is_previous_release(release) || cluster_version < 7;
 }
 
 }  // namespace kraken::tools::deploy

@@ -14,6 +14,7 @@
 #include "src/deploy/directories.h"
 #include "src/deploy/pki.h"
 #include "src/deploy/service_files.h"
+#include "src/deploy/systemd_env.h"
 #include "src/node/install.h"
 
 namespace kraken::tools::deploy {
@@ -40,10 +41,17 @@ Result<> check_release(const std::string& release) {
               "KRAKEN_VERSION names a release before 0.6.0, which cannot be deployed; unset it");
 }
 
+std::string host_of_endpoint(const std::string& endpoint) {
+  const auto target = client::parse_target(endpoint, 0);
+  return target ? target->host : endpoint;
+}
+
 class Renderer {
  public:
-  Renderer(const Site& site, const fs::path& out) : site_(site), out_(out), pki_(out / "pki") {
+  Renderer(const Site& site, const fs::path& out)
+      : site_(site), out_(out), pki_(out / "pki"), variables_(site.secrets) {
     goal_.members = site.nodes;
+    goal_.is_open = is_open();
     for (const auto& [label, host] : site.nodes) hosts_.push_back(host);
     if (!site.text("SSH_OPTS").empty()) goal_.ssh += " " + site.text("SSH_OPTS");
     if (!site.text("SSH_USER").empty()) goal_.ssh += " -l " + site.text("SSH_USER");
@@ -51,6 +59,7 @@ class Renderer {
 
   Result<Goal> run(const fs::path& packages) {
     if (!packages.empty()) KR_CHECK(add_package(packages));
+    if (is_open() && is_previous_release(goal_.version)) variables_["node"]["KRAKEN_OPEN"] = "true";
     if (site_.flag("ENABLE_TLS")) KR_CHECK(add_pki());
     KR_CHECK(add_registries());
     for (const auto& [label, host] : site_.nodes)
@@ -63,6 +72,8 @@ class Renderer {
   }
 
  private:
+  bool is_open() const { return !site_.flag("ENABLE_AUTH"); }
+
   /// Picks the newest kraken_VERSION+gitTIME.COMMIT_ARCHITECTURE.deb whose version or commit is KRAKEN_VERSION.
   Result<> add_package(const fs::path& directory) {
     std::string wanted = site_.text("KRAKEN_VERSION");
@@ -127,6 +138,12 @@ class Renderer {
       names_.insert(current.begin(), current.end());
     KR_CHECK(write_output(out_ / "names", fmt::format("{}\n", fmt::join(names_, "\n"))));
     for (const std::string& name : site_.list("REGISTRY_NAMES")) names_.insert(name);
+    // An open cluster answers only to the host names that it lists.
+    for (const std::string& balancer : site_.list("CLUSTER_LB_TRACKER")) {
+      const std::string host = host_of_endpoint(balancer);
+      if (is_open() && !config::is_address(host) && std::ranges::count(names_, host, host_of_endpoint) == 0)
+        names_.insert(balancer);
+    }
     return {};
   }
 
@@ -161,10 +178,13 @@ class Renderer {
       out["tls"]["server"]["cert"]["path"] = "/etc/kraken/tls/registry.crt";
       out["tls"]["server"]["key"]["path"] = "/etc/kraken/tls/registry.key";
     }
-    if (site_.flag("ENABLE_AUTH"))
+    if (!is_open()) {
       out["access"] = json::parse(R"({"enabled": true, "htpasswd": "/etc/kraken/tls/users", "rules": [
           {"repositories": ["**"], "to": ["user:admin"], "may": ["overwrite", "delete", "admin"]},
           {"repositories": ["**"], "to": ["group:agents"], "may": ["pull"]}]})");
+    } else if (!is_previous_release(goal_.version)) {
+      out["access"]["open"] = true;
+    }
     return out;
   }
 
@@ -177,8 +197,7 @@ class Renderer {
     if (!site_.flag("ENABLE_TLS")) return files;
     net::CertificateRequest request{.role = "node", .label = label, .hosts = {host, "localhost"}};
     for (const char* variable : {"CLUSTER_LB_PROXY", "CLUSTER_LB_TRACKER"})
-      for (const std::string& balancer : site_.list(variable))
-        request.hosts.push_back(client::parse_target(balancer, 0)->host);
+      for (const std::string& balancer : site_.list(variable)) request.hosts.push_back(host_of_endpoint(balancer));
     KR_CHECK(ensure_certificate(pki_, request, pki_ / label));
     for (const std::string name : {"ca.crt", "node.crt", "node.key", "agents-ca.crt", "agents-ca.key", "users"}) {
       KR_TRY(files["tls/" + name], read_input(pki_ / label / name));
@@ -205,6 +224,9 @@ class Renderer {
     if (members != site_.nodes || node.node.label != label)
       return fail(Code::kInvalidArgument,
                   "the hashstate or node.label in NODE_CONFIG contradicts CLUSTER_NODE_n, whose label is origin(n-1)");
+    if (node.access.is_on() == is_open())
+      return fail(Code::kInvalidArgument, "`access` in NODE_CONFIG contradicts ENABLE_AUTH={}; change one of them",
+                  !is_open());
     goal.label = label;
     goal.ports = {node.raft.port,       node.admin.port,       node.proxy.port,   node.proxy.balanced_port,
                   node.origin.port,     node.origin.peer_port, node.tracker.port, node.tracker.balanced_port,
@@ -220,7 +242,6 @@ class Renderer {
     // A stored agent CA may have a name constraint, which a dotted name would violate.
     std::ranges::replace_if(label, [](char c) { return c == ':' || c == '.'; }, '-');
     settings["agent"] = {{"label", label},
-                         {"tags", "stale_without_quorum"},
                          {"registry_port", site_.number("AGENT_REGISTRY_PORT")},
                          {"peer_port", site_.number("AGENT_PEER_PORT")},
                          {"server_port", site_.number("AGENT_SERVER_PORT")}};
@@ -264,6 +285,8 @@ class Renderer {
     settings.update(live);
     const auto yaml = config::merge_yaml(settings.dump(), own);
     if (!yaml) return std::unexpected(yaml.error().within(own_path));
+    if (goal.has_own_settings && (role == "node" ? goal_.nodes : goal_.agents).empty())
+      KR_CHECK(check_own_settings(role, host, settings, own_path));
     files[role + ".yaml"] = kGeneratedHeader + *yaml;
     std::string sums;
     for (const auto& [name, content] : files) {
@@ -275,38 +298,44 @@ class Renderer {
     return goal;
   }
 
+  /// The merged file has other line numbers, and has lost what the loader refuses, such as YAML tags.
+  Result<> check_own_settings(const std::string& role, const std::string& host, const json& generated,
+                              const std::string& own_path) const {
+    config::LoadOptions options = load_options(role, host);
+    options.file = out_ / (role + ".yaml");
+    options.secrets = own_path;
+    KR_CHECK(write_output(options.file, generated.dump() + "\n"));
+    if (role == "node") KR_CHECK(config::load_node(options));
+    if (role == "agent") KR_CHECK(config::load_agent(options));
+    return {};
+  }
+
   Result<> write_host_settings(const std::string& role, const HostGoal& goal, int health_port, int registry_port,
                                const std::string& directories) const {
     KR_CHECK(write_output(out_ / role / goal.host / "variables", variables(role)));
     KR_CHECK(write_output(out_ / role / goal.host / "secret", shared_secret()));
     return write_output(
         out_ / role / goal.host / "settings",
-        fmt::format("role={}\nversion={}\npackage={}\nstarted={}\nhealth_port={}\nregistry_port={}\nnodes={}\n{}", role,
-                    shell_quote(goal_.version), goal_.package, goal.started, health_port, registry_port,
-                    shell_array(hosts_), directories));
+        fmt::format(
+            "role={}\nversion={}\npackage={}\nstarted={}\nhealth_port={}\nregistry_port={}\nnodes={}\nis_open={}\n{}",
+            role, shell_quote(goal_.version), goal_.package, goal.started, health_port, registry_port,
+            shell_array(hosts_), is_open(), directories));
   }
 
-  /// Lines for a systemd EnvironmentFile.
-  std::string variables(const std::string& role) const {
-    std::string lines;
-    for (const auto& [name, value] : site_.secrets.at(role)) {
-      const char quote = value.contains('\'') ? '"' : '\'';
-      lines += name + '=' + quote;
-      for (const char c : value)
-        lines += quote == '"' && (c == '"' || c == '\\') ? std::string{'\\', c} : std::string{c};
-      lines += {quote, '\n'};
-    }
-    return lines;
-  }
+  std::string variables(const std::string& role) const { return format_systemd_env(variables_.at(role)); }
 
-  std::string shared_secret() const { return site_.flag("ENABLE_AUTH") ? site_.text("AUTH_SECRET") : ""; }
+  std::string shared_secret() const { return is_open() ? "" : site_.text("AUTH_SECRET"); }
 
   config::LoadOptions load_options(const std::string& role, const std::string& host) const {
     config::LoadOptions options;
     options.file = out_ / role / host / "files" / (role + ".yaml");
-    options.environment = [host, secrets = site_.secrets.at(role)](const std::string& name) {
-      if (secrets.contains(name)) return std::optional(secrets.at(name));
-      return name == "KRAKEN_HOST" ? std::optional(host) : service_variable(name);
+    Variables delivered = variables_.at(role);
+    delivered.emplace("KRAKEN_HOST", host);
+    if (!shared_secret().empty()) delivered.insert({{"ENABLE_AUTH", "true"}, {"AUTH_SECRET", shared_secret()}});
+    options.environment = [delivered](const std::string& name) -> std::optional<std::string> {
+      if (delivered.contains(name)) return delivered.at(name);
+      if (name == "ENABLE_AUTH" || name == "KRAKEN_OPEN") return std::nullopt;  // this machine's say nothing of a host
+      return service_variable(name);
     };
     return options;
   }
@@ -349,6 +378,7 @@ class Renderer {
   const Site& site_;
   const fs::path out_;
   const fs::path pki_;
+  std::map<std::string, Variables> variables_;  // by role, for /etc/default/kraken
   std::vector<std::string> hosts_;
   std::set<std::string> names_;
   std::vector<std::string> mirrors_;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <nlohmann/json.hpp>
 #include <set>
 #include <sstream>
 
@@ -23,6 +24,7 @@ enum class ValueType {
   kText,
   kFlag,
   kNumber,
+  kCount,
   kSize,
   kDiskAmount,
   kPath,
@@ -85,9 +87,9 @@ std::map<std::string, Variable> known_variables() {
       {"AGENT_PEER_PORT", {kNumber, "16001"}},
       {"AGENT_SERVER_PORT", {kNumber, "16002"}},
       {"REDIS_*", {kUnused, "Redis is not needed"}},
-      {"RECOVERY_ENABLED", {kText}},
-      {"CHECK_INTERVAL", {kText}},
-      {"MAX_RECOVERY_ATTEMPTS", {kText}},
+      {"RECOVERY_ENABLED", {kFlag}},
+      {"CHECK_INTERVAL", {kNumber}},
+      {"MAX_RECOVERY_ATTEMPTS", {kCount}},
       {"AUTO_BACKUP", {kFlag}},
       {"BACKUP_SCHEDULE", {kText, "0 */6 * * *"}},
       {"BACKUP_DIR", {kText}},
@@ -106,32 +108,27 @@ std::vector<std::string> split_list(std::string text) {
 
 /// Hosts become file names and arguments of ssh.
 Result<> check_host_name(const std::string& host) {
+  if (host.contains('@')) return fail(Code::kInvalidArgument, "a host must not have a user or password; see SSH_USER");
   const auto is_allowed = [](unsigned char c) { return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '_'; };
   const bool is_name = host.find_first_not_of("0123456789.") != std::string::npos && host[0] != '-' && host[0] != '.' &&
                        std::ranges::all_of(host, is_allowed);
   if (is_name || (config::is_address(host) && host[0] != '[')) return {};
-  return fail(Code::kInvalidArgument, "\"{}\" is not a host name or IP address; omit any user, scheme and port", host);
+  return fail(Code::kInvalidArgument, "\"{}\" is not a host name or IP address; omit any scheme and port", host);
 }
 
 Result<> check_value(ValueType type, const std::string& value) {
   using enum ValueType;
   if (type == kFlag) KR_CHECK(config::parse_boolean(value));
-  if (type == kDiskAmount && value.ends_with('%')) {
-    KR_CHECK(config::parse_disk_amount(value));
-  } else if (type == kSize || type == kDiskAmount) {
-    KR_TRY(const std::uint64_t bytes, config::parse_bytes(value));
-    if (const std::string doubt = config::doubt_of_size(value); !doubt.empty())
-      return fail(Code::kInvalidArgument, "the value {}", doubt);
-    if (bytes > 0 && bytes < 1'000'000 && std::isdigit(static_cast<unsigned char>(value.back())) != 0)
-      return fail(Code::kInvalidArgument, "{0} needs a unit, as in {0}GB", value);
-  }
+  if (type == kCount) KR_CHECK(config::parse_integer(value));
+  if (type == kSize) KR_CHECK(config::parse_bytes(value));
+  if (type == kDiskAmount) KR_CHECK(config::parse_disk_amount(value));
   if (type == kHost) KR_CHECK(check_host_name(value));
   if (std::error_code ec; type == kPath && !std::filesystem::exists(value, ec))
     return fail(Code::kInvalidArgument, "{} does not exist", value);
   if (const auto number = config::parse_integer(value).value_or(0); type == kNumber && (number < 1 || number > 65535))
     return fail(Code::kInvalidArgument, "\"{}\" is not a number from 1 to 65535", value);
   for (const std::string& item : split_list(value)) {
-    if (type == kHosts) KR_CHECK(check_host_name(item));
+    if (type == kHosts || (type == kEndpoints && item.contains('@'))) KR_CHECK(check_host_name(item));
     if (type == kMirrors && item != "_default") KR_CHECK(config::check_mirror_name(item));
     if (type == kZones && (std::ranges::count(item, '=') != 1 || item.starts_with('=') || item.ends_with('=')))
       return fail(Code::kInvalidArgument, "\"{}\" is not HOSTS=ZONE, as in 10.0.1.*=east", item);
@@ -281,14 +278,12 @@ void check_zones(Site& site) {
     site.warnings.push_back(fmt::format("ZONES: {} hosts have no zone, such as {}", hosts.size(), *hosts.begin()));
 }
 
-/// Only cluster_recovery.sh reads these, so an invalid one does not stop a deployment.
-void check_recovery(Site& site) {
-  for (const auto& [name, type] : {std::pair("RECOVERY_ENABLED", ValueType::kFlag),
-                                   {"CHECK_INTERVAL", ValueType::kNumber},
-                                   {"MAX_RECOVERY_ATTEMPTS", ValueType::kNumber}}) {
-    const auto valid = site.text(name).empty() ? Result<>() : check_value(type, site.text(name));
-    if (!valid) site.warnings.push_back(fmt::format("{}: {}", name, valid.error().detail));
-  }
+/// Whether NODE_CONFIG has a value at this JSON pointer. An invalid file is reported later.
+bool has_own_setting(const Site& site, const std::string& pointer) {
+  const std::string text = file::read_all(site.text("NODE_CONFIG"), 1 << 30).value_or("");
+  const auto own = nlohmann::json::parse(config::yaml_as_json(text).value_or("null"));
+  const nlohmann::json::json_pointer path(pointer);
+  return own.contains(path) && !own.at(path).is_null() && own.at(path) != "";
 }
 
 Result<> check_security(const Site& site) {
@@ -296,6 +291,11 @@ Result<> check_security(const Site& site) {
     return fail(Code::kInvalidArgument, "set both CERT_PATH and KEY_PATH, or neither");
   if (!site.flag("ENABLE_TLS") && (site.flag("ENABLE_AUTH") || !site.text("CERT_PATH").empty()))
     return fail(Code::kInvalidArgument, "ENABLE_AUTH and CERT_PATH require ENABLE_TLS=true");
+  for (const std::string key : {"htpasswd", "issuers", "rules"})
+    if (!site.flag("ENABLE_AUTH") && has_own_setting(site, "/access/" + key))
+      return fail(Code::kInvalidArgument,
+                  "the cluster would be open, but NODE_CONFIG has access.{}; set ENABLE_AUTH=true, or remove that key",
+                  key);
   const std::string& secret = site.text("AUTH_SECRET");
   if (secret.empty() || !site.flag("ENABLE_AUTH")) return {};
   if (secret.find_first_of("'\n") != std::string::npos)
@@ -305,14 +305,17 @@ Result<> check_security(const Site& site) {
   return {};
 }
 
-Result<> check_backup_directory(Site& site) {
+Result<> check_backup_directory(const Site& site) {
   const std::string& directory = site.text("BACKUP_DIR");
   if (directory.find_first_of("\"\\%\n") != std::string::npos)  // it goes into a systemd unit
     return fail(Code::kInvalidArgument,
                 "BACKUP_DIR must not contain a double quote, backslash, percent sign or line break");
-  if (directory.empty() && site.flag("AUTO_BACKUP") && site.text("NODE_CONFIG").empty())
-    site.warnings.emplace_back(
-        "BACKUP_DIR is not set, so backups stay in /var/backups/kraken on the nodes and are lost with them");
+  const bool is_scheduled = site.flag("AUTO_BACKUP") || has_own_setting(site, "/backup/schedule");
+  if (is_scheduled && directory.empty() && !has_own_setting(site, "/backup/to"))
+    return fail(Code::kInvalidArgument,
+                "{} requires BACKUP_DIR, or the backups would be lost with the nodes; set it to storage that all nodes "
+                "mount, or accept that with BACKUP_DIR=/var/backups/kraken",
+                site.flag("AUTO_BACKUP") ? "AUTO_BACKUP" : "backup.schedule in NODE_CONFIG");
   return {};
 }
 
@@ -363,7 +366,6 @@ Result<Site> read_site(const SiteSources& sources) {
   if (site.text("ENABLE_AUTH").empty()) site.values["ENABLE_AUTH"] = site.text("ENABLE_TLS");
   KR_CHECK(collect_hosts(site));
   check_zones(site);
-  check_recovery(site);
   KR_CHECK(check_security(site));
   KR_CHECK(check_backup_directory(site));
   return site;

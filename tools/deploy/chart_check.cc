@@ -1,7 +1,7 @@
-// kraken rollout check: the Helm chart's hook before an upgrade or a rollback.
+#include "tools/deploy/chart_check.h"
 
-#include <CLI/CLI.hpp>
 #include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
 
 #include "src/deploy/goal.h"
@@ -12,12 +12,6 @@
 
 namespace kraken::tools {
 namespace {
-
-struct ChartArguments {
-  std::string stateful_set;
-  int replicas = 0;
-  std::string host;
-};
 
 /// Null if it does not exist.
 Result<nlohmann::json> get_resource(const std::string& group, const std::string& resource) {
@@ -52,24 +46,27 @@ std::string release_of(const nlohmann::json& pod, const admin::ClusterStatus& st
   return "";
 }
 
-/// A node counts as stopped only when its pod is gone, because silence may be a fault of the network.
-Result<> check_releases(const ChartArguments& arguments, bool has_stateful_set) {
+Result<std::vector<nlohmann::json>> pods_of(const std::string& stateful_set) {
   KR_TRY(
       const nlohmann::json list,
       get_resource("api/v1", "pods?labelSelector=app.kubernetes.io/name%3Dkraken,app.kubernetes.io/component%3Dnode"));
   std::vector<nlohmann::json> pods;
-  std::vector<std::string> names;
-  for (const auto& pod : part_at(list, "/items")) {
-    if (text_at(pod, "/metadata/generateName") != arguments.stateful_set + "-") continue;
-    pods.push_back(pod);
-    names.push_back(text_at(pod, "/metadata/name"));
-  }
+  for (const auto& pod : part_at(list, "/items"))
+    if (text_at(pod, "/metadata/generateName") == stateful_set + "-") pods.push_back(pod);
+  return pods;
+}
+
+/// A node counts as stopped only when its pod is gone, because silence may be a fault of the network.
+Result<> check_releases(const ChartArguments& arguments, const std::vector<nlohmann::json>& pods,
+                        bool has_stateful_set) {
   if (pods.empty()) return {};
   const auto status = AdminSession(arguments.host).status().value_or(admin::ClusterStatus());
   if (std::ranges::all_of(pods, [&](const nlohmann::json& pod) {
         return deploy::is_supported_release(release_of(pod, status, arguments.stateful_set));
       }))
     return {};
+  std::vector<std::string> names(pods.size());
+  std::ranges::transform(pods, names.begin(), [](const nlohmann::json& pod) { return text_at(pod, "/metadata/name"); });
   const std::string all_pods = fmt::format("pod {}", fmt::join(names, " "));
   const std::string stop =
       has_stateful_set ? "scale statefulset " + arguments.stateful_set + " --replicas=0" : "delete " + all_pods;
@@ -78,6 +75,29 @@ Result<> check_releases(const ChartArguments& arguments, bool has_stateful_set) 
               "docs/operations/upgrade.md, stop all nodes, and repeat the upgrade, which starts them again:\n"
               "  kubectl -n {0} {1}\n  kubectl -n {0} wait --for=delete --timeout=5m {2}",
               text_at(pods.front(), "/metadata/namespace"), stop, all_pods);
+}
+
+/// A free worker would prove nothing, because a pod's volume may be tied to the one that it has.
+Result<> check_own_workers(const std::vector<nlohmann::json>& pods) {
+  std::map<std::string, std::string> pods_by_worker;
+  for (const nlohmann::json& pod : pods) {
+    const std::string name = text_at(pod, "/metadata/name");
+    const std::string worker = text_at(pod, "/spec/nodeName");
+    if (!worker.empty() && !pods_by_worker.emplace(worker, name).second)
+      return fail(
+          Code::kConflict,
+          "{} and {} share the worker {}, so with node.antiAffinity=required, which is the default, one of them "
+          "could stay Pending after its restart; move it to a worker of its own first, or set "
+          "node.antiAffinity=preferred",
+          pods_by_worker.at(worker), name, worker);
+  }
+  return {};
+}
+
+Result<> check_pods(const ChartArguments& arguments, bool has_stateful_set) {
+  KR_TRY(const std::vector<nlohmann::json> pods, pods_of(arguments.stateful_set));
+  KR_CHECK(check_releases(arguments, pods, has_stateful_set));
+  return arguments.needs_own_workers ? check_own_workers(pods) : Result<>();
 }
 
 /// A stopped cluster cannot be asked for its ring, so the volumes show how many nodes it has.
@@ -117,10 +137,11 @@ Result<> check_scale_down(const ChartArguments& arguments, const nlohmann::json&
   return {};
 }
 
+}  // namespace
+
 int check_chart(const ChartArguments& arguments) {
   const auto warn = [](const auto& loaded) {
-    for (const auto* texts : {&loaded.doubts, &loaded.warnings})
-      for (const std::string& text : *texts) fmt::print(stderr, "kraken: warning: {}\n", text);
+    for (const std::string& text : loaded.warnings) fmt::print(stderr, "kraken: warning: {}\n", text);
   };
   const auto agent = config::load_agent(service_options(kAgentFile));
   if (!agent) return report(agent.error(), "agent.config"), kExitConfig;
@@ -133,33 +154,9 @@ int check_chart(const ChartArguments& arguments) {
   const auto set = get_resource("apis/apps/v1", "statefulsets/" + arguments.stateful_set);
   if (!set) return report(set.error());
   if (arguments.replicas > 0)
-    if (const auto rolls = check_releases(arguments, !set->is_null()); !rolls) return report(rolls.error());
+    if (const auto rolls = check_pods(arguments, !set->is_null()); !rolls) return report(rolls.error());
   const auto safe = check_scale_down(arguments, *set);
   return safe ? int{kExitOk} : report(safe.error(), "cannot change the number of nodes");
-}
-
-}  // namespace
-
-void add_rollout_check(CLI::App& rollout, Invocation& invocation) {
-  auto arguments = std::make_shared<ChartArguments>();
-  CLI::App* command = add_command(rollout, "check", "Check in a pod that a Helm upgrade or rollback is safe");
-  command->add_option("statefulset", arguments->stateful_set, "Name of the nodes' StatefulSet")->required();
-  command->add_option("--replicas", arguments->replicas, "Check for this new number of nodes")->required();
-  add_host_option(*command, arguments->host);
-  command->footer(
-      "Example:\n  kraken rollout check kraken --replicas 3\n\nExits with 3 if a file in /etc/kraken is invalid, and "
-      "with 1 if a node that holds data would stop, or if all nodes must be stopped first.");
-  command->callback([&invocation, arguments] {
-    invocation.run = [arguments] {
-      const int code = check_chart(*arguments);
-      if (code != kExitOk)
-        fmt::print(stderr,
-                   "Nothing was changed. Helm leaves a refused rollback pending; end it with `helm rollback {} "
-                   "REVISION`, naming the deployed revision in `helm history`.\n",
-                   arguments->stateful_set);
-      return code;
-    };
-  });
 }
 
 }  // namespace kraken::tools

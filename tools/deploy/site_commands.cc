@@ -37,6 +37,8 @@ int write_site(FromEnvArguments arguments) {
   if (!goal) return report(goal.error()), kExitConfig;
   fmt::print("Nodes: {}; agents: {}; TLS: {}; authentication: {}\n", goal->members.size(), goal->agents.size(),
              site->flag("ENABLE_TLS") ? "on" : "off", site->flag("ENABLE_AUTH") ? "on" : "off");
+  if (!site->flag("ENABLE_AUTH"))
+    fmt::print("The cluster is open: whoever reaches a node may pull, push, delete and administer\n");
   return kExitOk;
 }
 

@@ -142,6 +142,13 @@ TEST_F(Rollout, RefusesUnfitHosts) {
   }
 }
 
+TEST_F(Rollout, OpensAClusterWithLoginsOnlyWhileItIsStopped) {
+  goal_.is_open = true;
+  EXPECT_THAT(steps(), ElementsAre());
+  overrides_["b"] = "logins=yes";
+  EXPECT_THAT(steps(), ElementsAre(HasSubstr("error: b: it has logins")));
+}
+
 TEST_F(Rollout, RestartsATenthOfTheAgentsAndStopsAtTwoPercentFailures) {
   for (int i = 0; i < 100; ++i) goal_.agents.push_back({"", std::to_string(i), "files", "changed", {}});
   EXPECT_EQ(steps().front(), "restart 0123456789");
