@@ -35,8 +35,9 @@ node:
   draining: 0
   storage: 100Gi
   storageClass: ""
-  # Use `required` in production. `preferred` lets nodes share a worker, which is then a single point of failure.
-  antiAffinity: preferred
+  # With `required`, each node needs a worker of its own. `preferred` is for a trial: nodes may share a worker, whose loss
+  # can then take a quorum and all copies of a blob.
+  antiAffinity: required
   # A pod that starts with an empty volume replaces its lost predecessor without `kraken repair replace`.
   replaceLostVolume: true
   resources:

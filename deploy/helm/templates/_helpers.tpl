@@ -26,6 +26,10 @@ app.kubernetes.io/component: {{ last . }}
 {{ if dig "enabled" true .Values.node }}true{{ end }}
 {{- end }}
 
+{{- define "kraken.needsOwnWorkers" -}}
+{{ if ne (.Values.node.antiAffinity | default "required") "preferred" }}true{{ end }}
+{{- end }}
+
 {{- define "kraken.registry" -}}
 {{ include "kraken.registryHost" . }}:{{ .Values.service.port | default 5000 }}
 {{- end }}
@@ -259,6 +263,9 @@ access:
 
 {{/* Without the hashstate and the registries, which running nodes reload. */}}
 {{- define "kraken.nodeConfig" -}}
+{{- if dig "access" "open" false .Values.node.config }}
+{{- fail "the chart's cluster always has logins; remove node.config.access.open, and give `anyone` permissions in node.config.access.rules" }}
+{{- end }}
 {{- $defaults := include "kraken.nodeDefaults" . | fromYaml }}
 {{- $rules := concat $defaults.access.rules (dig "access" "rules" list .Values.node.config) }}
 {{- $access := dict "rules" $rules }}
@@ -277,7 +284,7 @@ hashstate:
 {{- end }}
 
 {{- define "kraken.agentDefaults" -}}
-agent: {host: "${HOST_IP}", label: "${HOST_NAME}", tags: stale_without_quorum{{ with (.Values.podAccess).trustedNetworks }}, trusted_networks: {{ toJson . }}{{ end }} }
+agent: {host: "${HOST_IP}", label: "${HOST_NAME}"{{ with (.Values.podAccess).trustedNetworks }}, trusted_networks: {{ toJson . }}{{ end }} }
 {{- if include "kraken.hasNodes" . }}
 cluster: {dns: {{ include "kraken.nodesDomain" . }}}
 {{- else if (.Values.podAccess).serviceAccounts }}

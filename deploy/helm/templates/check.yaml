@@ -49,6 +49,9 @@ spec:
             - check
             - {{ include "kraken.name" $ }}
             - --replicas={{ if $hasNodes }}{{ .Values.node.replicas }}{{ else }}0{{ end }}
+            {{- if include "kraken.needsOwnWorkers" . }}
+            - --own-workers
+            {{- end }}
             - --host={{ include "kraken.name" $ }}-0.{{ include "kraken.nodesDomain" . }}
           envFrom: {{ toJson .Values.node.envFrom }}
           env:

@@ -38,7 +38,7 @@ spec:
       affinity:
         podAntiAffinity:
           {{- $term := printf "{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: %s}}" $selector }}
-          {{- if eq .Values.node.antiAffinity "required" }}
+          {{- if include "kraken.needsOwnWorkers" . }}
           requiredDuringSchedulingIgnoredDuringExecution: [{{ $term }}]
           {{- else }}
           preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: {{ $term }}}]
