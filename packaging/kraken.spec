@@ -27,6 +27,7 @@ cp -a "%{bundle}" %{buildroot}/usr
 %post
 systemd-sysusers /usr/lib/sysusers.d/kraken.conf
 [ ! -d /run/systemd/system ] || systemctl daemon-reload
+/usr/share/kraken/setup check
 
 %preun
 if [ "$1" = 0 ]; then

@@ -166,6 +166,14 @@ def test_the_debian_package_is_installed_upgraded_and_purged(work: str) -> None:
     assert read(root.path("etc/kraken/node.yaml")) == edited
     root.run("kraken", "pull", "127.0.0.1:15000/test/image:v1", "/tmp/again")
 
+    # An upgrade names what the next start would refuse, and stops nothing.
+    write(root.path("etc/kraken/node.yaml"), edited + "nod: {}\n")
+    running = processes_in(root)
+    said = root.run("dpkg", "-i", "/tmp/newer.deb")
+    assert "unknown key nod" in said and "before kraken-node restarts" in said, said
+    assert "was not restarted" in root.run("/src/scripts/install", "--package", "/tmp/newer.deb", code=1)
+    assert processes_in(root) == running != []
+
     said = root.run("apt-get", "purge", "-y", "kraken")
     assert "kept /var/lib/kraken" in said, said
     assert processes_in(root) == [] and not os.path.exists(root.path("etc/kraken"))
