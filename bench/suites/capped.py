@@ -52,7 +52,7 @@ def simulate(context: Context, scenario: Scenario) -> list[float]:
 
 def measure(context: Context, scenario: Scenario) -> list[float]:
     """Per run, the seconds until the last host has the blob."""
-    limit = f"scheduler: {{conn: {{bandwidth: {{enable: true, egress_bits_per_sec: {8 * RATE}, ingress_bits_per_sec: {8 * RATE}}}}}}}"
+    limit = f"scheduler: {{conn: {{bandwidth: {{enable: true, egress_bits_per_sec: {8 * RATE}bit, ingress_bits_per_sec: {8 * RATE}bit}}}}}}"
     node_yaml, agent_yaml = f"{PLAIN_HTTP}origin: {{{limit}}}\n", f"{PLAIN_HTTP}{limit}\n"
     seconds = []
     with (

@@ -88,7 +88,7 @@ class Deployed(Cluster):
     zones = 0
 
     def agent_section(self, process: Process) -> str:
-        return super().agent_section(process) + "  tags: stale_without_quorum\n" + (f"  zone: z{process.index % self.zones}\n" if self.zones else "")
+        return super().agent_section(process) + (f"  zone: z{process.index % self.zones}\n" if self.zones else "")
 
 
 def start_secured(cluster: Cluster, links: Links) -> None:
@@ -178,9 +178,9 @@ def measure(context: Context, scenario: Scenario, binary: str | None, runs: int)
             near = links.nodes[zone :: scenario.zones] + links.hosts[zone :: scenario.zones]
             links.count("across_zones", near, [place for place in links.nodes + links.hosts if place not in near])
         if scenario.cache_bytes:
-            cluster.agent_yaml = f"  size: {scenario.cache_bytes}\n{cluster.agent_yaml}"
+            cluster.agent_yaml = f"  size: {scenario.cache_bytes}B\n{cluster.agent_yaml}"
         if scenario.piece_length:
-            cluster.node_yaml += f"metainfogen: {{piece_lengths: {{0: {scenario.piece_length}}}}}\n"
+            cluster.node_yaml += f"metainfogen: {{piece_lengths: {{0: {scenario.piece_length}B}}}}\n"
         rate = mbit * 1e6 * TCP_PAYLOAD / 8
         for agent in cluster.agents if scenario.disk_share else []:
             disks.enter_context(slow_file_system(agent.folder, int(rate * scenario.disk_share)))

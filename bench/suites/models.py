@@ -110,7 +110,7 @@ def small_files(context: Context) -> Iterator[Figure]:
 
 def transfer_file(context: Context, size: int) -> dict[str, float]:
     """The source is sparse and the destination a tmpfs, so the disk holds only the node's copy and the agent's."""
-    with Deployed(context.kraken, nodes=1, agents=1, agent_yaml=f"  size: {20 * GB}\n") as cluster, tempfile.TemporaryDirectory() as source:
+    with Deployed(context.kraken, nodes=1, agents=1, agent_yaml=f"  size: {20 * GB}B\n") as cluster, tempfile.TemporaryDirectory() as source:
         (node,), (agent,), out = cluster.start().nodes, cluster.agents, f"{cluster.folder}/out"
         with open(f"{source}/model.gguf", "wb") as file:
             for offset in range(0, size, 10**6):

@@ -72,13 +72,13 @@ services:
 
   agent-certificate:
     <<: *certificate
-    command: agent --label=agent --host=agent
+    command: agent --label=agent --host=agent --host=localhost --host=127.0.0.1
     volumes: ["ca:/ca:ro", "agent:/var/lib/kraken"]
   agent:
     <<: *daemon
     container_name: kraken-agent
     command: agent --config=/etc/kraken/agent.yaml
-    environment: {GATEWAY: "${KRAKEN_SUBNET:-172.29.0}.1", CACHE_RESERVE: "${CACHE_RESERVE:-20%}"}
+    environment: {CACHE_RESERVE: "${CACHE_RESERVE:-20%}"}
     configs: [{source: agent, target: /etc/kraken/agent.yaml}]
     volumes: ["agent:/var/lib/kraken"]
     ports: ["127.0.0.1:16000:16000"]

@@ -13,3 +13,4 @@ addresses=$(getent ahosts "${nodes[0]}" | cut -d ' ' -f 1) || die "cannot resolv
 grep -qwF "$addresses" <<<"$(hostname -I) 127.0.0.1 127.0.1.1" || die "${nodes[0]} is not this host; run this there, or use deploy_cluster.sh" 3
 roll node "${nodes[@]}"
 [ -n "$dry_run" ] || { publish && run_kraken status --host "${nodes[0]}"; }
+exit "$left_out"

@@ -1,8 +1,6 @@
 agent:
   host: 0.0.0.0
   label: agent
-  tags: stale_without_quorum
-  trusted_networks: ["${GATEWAY}"] # the host's requests to the published port come from here
 cluster:
   hosts: [node1, node2, node3]
 store:

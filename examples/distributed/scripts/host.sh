@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# usage: host.sh facts | install | start | restart | reload | admit:LABEL | backups | mark:NAME | find:NAME | unmark:NAME
+# usage: host.sh facts | check | install | start | restart | reload | admit:LABEL | backups | mark:NAME | find:NAME | unmark:NAME
 # rollout.sh runs this as root on a host, next to that host's files. Each action records its result last, in a hidden
 # file in /etc/kraken, so that an interrupted one is planned again.
 # shellcheck source-path=SCRIPTDIR disable=SC2154 # set in ./settings
@@ -19,6 +19,12 @@ installed() { cat /usr/lib/kraken/version 2>/dev/null || dpkg-query -W -f '${db:
 needs_package() { [[ $(installed 2>/dev/null) != "$version" || $(cat $etc/.package 2>/dev/null) != "$package" ]]; }
 
 has_drifted() { grep -q mirrored-registries "$etc/.$role.files" && { kraken runtime check >/dev/null; [ $? = 1 ]; }; }
+
+# Prints the status of an anonymous request to the service.
+status_of() (
+  exec 3<>"/dev/tcp/127.0.0.1/$health_port" && printf 'GET %s HTTP/1.0\r\nHost: localhost\r\n\r\n' "$1" >&3 &&
+    read -rt 10 _ code _ <&3 && echo "$code"
+)
 
 facts() {
   local address state uid own holder node tls=$etc/tls
@@ -44,6 +50,7 @@ facts() {
   (cd $etc && sha256sum --check --status ".$role.files") && ! has_drifted && echo "files=$(checksum "$etc/.$role.files")"
   [ -e "$etc/$role.yaml" ] && echo "config=$(grep -q "^# Written by Kraken's" "$etc/$role.yaml" && echo generated || echo manual)"
   [ "$role" = node ] && echo "status=$(kraken status --host "127.0.0.1:$health_port" -o json | tr -d '\n')"
+  [[ $role = node && $is_open = true && $(status_of /status) = 401 ]] && echo logins=yes
   host_problems | sort -u | sed s/^/problem=/
   echo "time=$(date +%s)"
 }
@@ -115,8 +122,7 @@ fail_with_log() {
 
 wait_until_ready() {
   SECONDS=0
-  until (exec 3<>"/dev/tcp/127.0.0.1/$health_port" && printf 'GET /readyz HTTP/1.0\r\n\r\n' >&3 &&
-    read -rt 10 _ code _ <&3 && [ "$code" = 200 ]) 2>/dev/null; do
+  until [ "$(status_of /readyz 2>/dev/null)" = 200 ]; do
     systemctl is-active --quiet "$unit" || fail_with_log "has exited"
     ((SECONDS < 300)) || fail_with_log "is not ready after five minutes"
     sleep 0.5
@@ -137,7 +143,7 @@ check_agent() {
 exec 9>/run/kraken-deploy.lock
 flock --wait 900 9 || die "another deployment holds /run/kraken-deploy.lock"
 
-case $1 in install | start | restart | reload) # not in /tmp, which may forbid programs
+case $1 in check | install | start | restart | reload) # not in /tmp, which may forbid programs
   trap 'rm -rf $stage' EXIT
   rm -rf $stage
   mkdir $stage
@@ -150,6 +156,10 @@ case $1 in
   mark:*) with_marker "${1#*:}" touch ;;
   find:*) with_marker "${1#*:}" test -e ;;
   unmark:*) with_marker "${1#*:}" rm ;;
+  check) # of a running service
+    create_directories
+    check_configuration
+    ;;
   install) # a refused configuration leaves the installed package, with which the node can be started again
     create_user
     create_directories
@@ -173,7 +183,7 @@ case $1 in
     echo "$started" >"$etc/.$role.started"
     ;;
   reload)
-    check_configuration
+    check_configuration installed
     stop_unpacking
     install_files
     systemctl reload "$unit"

@@ -57,6 +57,10 @@ host_problems() {
     [[ $path = /var/lib/kraken/* && -z $(id -u kraken) ]] || is_unused "$path" || as_uid "$uid" test -w "$path" ||
       echo "the user kraken (UID $uid) cannot write to $path; change its owner"
   done
+  for path in "${data_dirs[@]}"; do # the service closes its own directories, and refuses others that are open
+    [[ ! -d $path || $(stat -Lc '%u %a' "$path") =~ ^$uid\ |0$ ]] || ! as_uid "$uid" test -w "$path" ||
+      echo "other accounts have access to $path; give it to the user kraken, or run chmod o= on it"
+  done
   [ "$(mount_point "${data_dirs[0]}")" = "$(mount_point "${data_dirs[1]}")" ] ||
     echo "${data_dirs[0]} and ${data_dirs[1]} must be on one file system; use a directory below the mount point"
   if [[ $role = node && -e $etc/node.yaml ]]; then
@@ -114,35 +118,26 @@ allow_directories() {
   systemctl daemon-reload
 }
 
-# run_config VERB BINARY DIRECTORY: runs `kraken config` as the service would see DIRECTORY in /etc/kraken.
-run_config() {
+# check_staged_files BINARY: runs `kraken config check` as the service would see the files in /etc/kraken.
+check_staged_files() {
   local variables
   mapfile -t variables < <(systemctl show -P Environment "$unit" | xargs -r printf '%s\n')
   # shellcheck disable=SC2016 # for the inner shell
-  unshare --mount sh -ec 'mount --bind "$0" /etc/kraken; mount --bind "$1" /etc/default/kraken; shift; exec "$@"' "$3" "$stage/default" \
-    runuser -u kraken -- env -i "${variables[@]}" "$2" config "$1" --kind "$role" --config "$etc/$role.yaml" 2>&1
+  unshare --mount sh -ec 'mount --bind "$0" /etc/kraken; mount --bind "$1" /etc/default/kraken; shift; exec "$@"' "$stage/etc" "$stage/default" \
+    runuser -u kraken -- env -i "${variables[@]}" "$1" config check --kind "$role" --config "$etc/$role.yaml" 2>&1
 }
 
-# Has the new binary check the new files, before either is installed.
+# check_configuration [installed]: has the new binary, or the installed one, check the new files before either is in place.
 check_configuration() {
-  local binary=/usr/bin/kraken errors printed
+  local binary=/usr/bin/kraken errors
   mkdir -p "$etc" /etc/default
   [ -e /etc/default/kraken ] || install -m 600 /dev/null /etc/default/kraken
   cp -aT "$etc/" "$stage/etc"
   place_files "$stage/etc" "$stage/default"
   chown kraken "$stage/default"
-  if needs_package; then
+  if [ $# = 0 ] && needs_package; then
     unpack_package
     binary=$stage$binary
   fi
-  errors=$(run_config check "$binary" "$stage/etc") && return
-  # The check is stricter than a start, and `print` warns of what a start tolerates. Such complaints do not hold up an
-  # upgrade if the running service has them too.
-  if systemctl is-active --quiet "$unit" && printed=$(run_config print "$binary" "$stage/etc") &&
-    grep -qF -- "$(sed -n '$s/^\(kraken: \)\?//p' <<<"$errors" | tr -d 0-9)" <<<"${printed//[0-9]/}" &&
-    [ "$(run_config check "$binary" "$etc" | tr -d 0-9)" = "$(tr -d 0-9 <<<"$errors")" ]; then
-    echo "warning: $errors"
-  else
-    die "the new configuration does not work on this host, so nothing was stopped: $errors"
-  fi
+  errors=$(check_staged_files "$binary") || die "the new configuration does not work on this host, so nothing was stopped: $errors"
 }

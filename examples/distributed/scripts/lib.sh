@@ -23,7 +23,7 @@ run_kraken() {
 load_site() {
   # shellcheck source=/dev/null
   [ ! -e "$1/site.sh" ] || source "$1/site.sh"
-  [[ -n ${KRAKEN_CERT:-} || ! -d $1/pki/admin ]] || export KRAKEN_CA=$1/pki/ca.crt KRAKEN_CERT=$1/pki/admin
+  [[ $scheme = http || -n ${KRAKEN_CERT:-} || ! -d $1/pki/admin ]] || export KRAKEN_CA=$1/pki/ca.crt KRAKEN_CERT=$1/pki/admin
 }
 
 # Prints the first node that is up, or nothing to let kraken choose.

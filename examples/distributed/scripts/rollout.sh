@@ -19,7 +19,7 @@ prepare() {
   [ ! -d "$state/pki" ] || cp -RpL "$state/pki" "$work"
   (load_site "$state" && printf '%s\n' "${registries[@]}" && { [ ! -e "$state/names" ] || cat "$state/names"; }) >"$work/names"
   run_kraken config from-env "${files[@]}" --out "$work" --packages "$(realpath -m "$scripts/../../../dist")" "$@"
-  unset KRAKEN_CERT
+  unset KRAKEN_CA KRAKEN_CERT
   load_site "$work"
 }
 
@@ -46,7 +46,7 @@ remote() {
 # on_host ROLE HOST ACTION [PACKAGE]
 on_host() {
   local sent=settings
-  case $3 in install | start | restart | reload) sent=. ;; esac
+  case $3 in check | install | start | restart | reload) sent=. ;; esac
   # shellcheck disable=SC2016 # expanded on the host
   tar -chf - -C "$scripts" host.sh host_checks.sh -C "$work/$1/$2" "$sent" ${4:+-C "$work" "$4"} |
     remote "$2" 'd=$(mktemp -d); trap "rm -rf $d" EXIT; cd $d; tar -xmof -; bash host.sh '"$3"
@@ -62,7 +62,7 @@ act() {
   local facts=$work/facts/$1/$2
   {
     if [ "$1 $3 $scheme" = "agent restart https" ]; then
-      "$KRAKEN" cert token --agents --replace --node "$registry" >"$work/$1/$2/token"
+      "$KRAKEN" cert token --agents --replace --node "$registry" >"$work/$1/$2/token" 2>"$facts.token" || ! cat "$facts.token"
     fi && on_host "$@"
   } >"$facts.log" 2>&1 || echo "failed=$(tail -n 1 "$facts.log") ($3 failed)" >>"$facts"
   sed "s/^/  $2  /" "$facts.log"
@@ -103,13 +103,23 @@ check_backups() {
   else
     problems+=("$first: cannot write to $directory")
   fi
-  [ "${#problems[@]}" = 0 ] || [ -z "$is_new" ] || die "$(printf '%s\n' "${problems[@]}")"
-  [ "${#problems[@]}" = 0 ] || printf 'warning: %s\n' "${problems[@]}" >&2 # the nodes already run like this
+  [ "${#problems[@]}" != 0 ] || return 0
+  [ -z "$is_new" ] || die "$(printf '%s\n' "${problems[@]}")"
+  # The nodes already run like this, and a failed share must not hold up their repair.
+  printf 'error: %s\n' "${problems[@]}" >&2
+  left_out=8
+}
+
+# A file that only the last node refuses must not come to light after the others have restarted.
+check_nodes() {
+  echo "Checking the new configuration on all nodes"
+  each act node "${nodes[*]}" check kraken.deb
+  ! (cd "$work/facts/node" && grep -q ^failed= -- "${nodes[@]}") || die "no node was restarted. Fix the cause and run this again."
 }
 
 # roll ROLE HOST...: returns when these hosts have reached the goal.
 roll() {
-  local role=$1 all=${*:2} line action hosts package text previous='' repeats=0 saved='' began
+  local role=$1 all=${*:2} line action hosts package text previous='' repeats=0 saved='' checked='' began
   local next=(rollout next --goal "$work/goal.json" --facts "$work/facts/$1" --role "$1")
   mkdir -p "$work/facts/$role"
   each gather "$role" "$all"
@@ -133,6 +143,7 @@ roll() {
         ;;
       *)
         ((repeats < 3)) || die "$hosts keeps needing '$action'; see journalctl -u kraken-$role there"
+        [ "$role $action$checked" != "node restart" ] || { check_nodes; checked=yes; }
         echo "$text"
         steps=$((steps + 1)) began=$SECONDS
         each act "$role" "$hosts" "$action" "$package"
