@@ -71,8 +71,6 @@ def test_an_upstream_image_is_pulled_through_an_agent(cluster: Production, team:
 
 @pytest.mark.cluster(agents=3, upstream_link={"latency": 0.5, "rate": 1e6}, bucket_link={"latency": 0.1, "rate": 1e6})
 def test_first_pulls_from_a_distant_upstream_and_bucket_succeed(cluster: Production) -> None:
-    assert "stale_without_quorum" in Path(cluster.agents[0].config).read_text()
-
     def pull_everywhere(repository: str, tag: str, manifest: str, layers: list[bytes]) -> None:
         began = time.monotonic()
         with ThreadPoolExecutor() as pool:

@@ -31,6 +31,8 @@ def test_compose(sandbox, image):
     run("docker push localhost:5000/company/myapp:v1.0", code=1)
     run("docker login localhost:5000 --username admin --password-stdin <compose/pki/admin.password")
     run("docker push localhost:5000/company/myapp:v1.0; docker rmi localhost:5000/company/myapp:v1.0")
+    assert run("curl -sk -o /dev/null -w '%{http_code}' https://localhost:16000/v2/company/myapp/manifests/v1.0") == "401"
+    run("docker login localhost:16000 --username admin --password-stdin <compose/pki/admin.password")
     run("./test/kraken-pull.sh company/myapp:v1.0 localhost:16000")
     assert run("docker run --rm company/myapp:v1.0") == "hello\n"
     run("./test/kraken-pull.sh company/absent:v1", code=5)

@@ -57,6 +57,6 @@ def test_watchdog_log_file_and_unusable_key(kraken):
 @pytest.mark.full
 def test_a_node_starts_while_dns_has_its_previous_address(sandbox):
     sandbox.run("echo 10.88.0.99 sandbox.pods >>/etc/hosts")
-    sandbox.write("node.yaml", "node: {host: sandbox.pods}\nmetadata: {ballast: 1MB}\nraft: {shards: 1}\ntls: {server: {disabled: true}}\n")
+    sandbox.write("node.yaml", "node: {host: sandbox.pods}\nmetadata: {ballast: 1MB}\nraft: {shards: 1}\ntls: {server: {disabled: true}}\naccess: {open: true}\n")
     sandbox.start("node", "kraken node --config node.yaml")
     sandbox.wait("curl -fs http://sandbox:14002/readyz", 60)

@@ -17,7 +17,7 @@ SCRIPT = "./scripts/backup_recovery.sh"
 def test_disaster_recovery(sandbox, deb):
     run = sandbox.run
     *nodes, agent = boot(sandbox, deb, 4)
-    sandbox.write("remote.yaml", json.dumps({"node": {"host": ADDRESS}, "raft": {"shards": 2}, "tls": {"server": {"disabled": True}}}))
+    sandbox.write("remote.yaml", json.dumps({"node": {"host": ADDRESS}, "raft": {"shards": 2}, "tls": {"server": {"disabled": True}}, "access": {"open": True}}))
     sandbox.start("remote", "kraken node --config remote.yaml")
     remotes = {"remote": {"address": f"http://{ADDRESS}:15000", "match": ["^team-c/"], "deletes": True}}
     sandbox.write("node.yaml", json.dumps({"retention": acceptance.RETENTION, "remotes": remotes}))

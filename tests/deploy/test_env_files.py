@@ -6,6 +6,8 @@ import subprocess
 import pytest
 import yaml
 
+from tests.harness.released import released_binary
+
 
 @pytest.fixture
 def from_env(kraken, tmp_path):
@@ -40,7 +42,11 @@ def test_invalid_files_name_the_cause_and_write_nothing(from_env, tmp_path):
         "CLUSTER_NODE_2: b": "expected NAME=value",
         "PROXY_PORT=70000": "from 1 to 65535",
         "CACHE_SIZE=lots": "CACHE_SIZE",
-        "CACHE_SIZE=10": "needs a unit",
+        "CACHE_SIZE=10000000": "unit",
+        "CACHE_RESERVE=20": "unit",
+        "RECOVERY_ENABLED=maybe": "RECOVERY_ENABLED",
+        "CLUSTER_LB_PROXY=user:hunter2@lb:5000": "user or password",
+        "AUTO_BACKUP=true": "requires BACKUP_DIR",
         "CACHE_RESERVE=120%": "CACHE_RESERVE",
         "AUTH_SECRET=your-secret-key": "publicly documented",
         "AUTH_SECRET=abc$hunter2": "single quotes",
@@ -76,9 +82,47 @@ def rendered(directory, role):
     return yaml.safe_load((directory / f"out/{role}/a/files/{role}.yaml").read_text())
 
 
-def test_agents_reserve_a_fifth_of_the_disk(from_env, tmp_path):
+def test_own_settings_are_refused_with_their_own_line(from_env, tmp_path):
+    for own in ("blob: {path: /x}", "store: {size: 50}", "cluster: {token: !abc }"):
+        (tmp_path / "own.yaml").write_text(f"# one\n# two\n{own}")
+        variable = "AGENT_CONFIG" if own.startswith("store") else "NODE_CONFIG"
+        assert "own.yaml:3" in from_env(f"CLUSTER_NODE_1=a\nAGENT_HOSTS=a\n{variable}=own.yaml", code=3)
+
+
+def test_scheduled_backups_need_a_named_place(from_env, tmp_path):
+    text = "CLUSTER_NODE_1=a\nNODE_CONFIG=own.yaml"
+    (tmp_path / "own.yaml").write_text("backup: {schedule: '0 2 * * *'}")
+    assert "requires BACKUP_DIR" in from_env(text, code=3)
+    from_env(text, BACKUP_DIR="/var/backups/kraken")
+    (tmp_path / "own.yaml").write_text("backup: {to: /mnt/backups}")
+    from_env(text, AUTO_BACKUP="true")
+    assert rendered(tmp_path, "node")["backup"] == {"to": "/mnt/backups", "schedule": "0 */6 * * *"}
+
+
+def test_an_open_cluster_says_so_and_lists_its_load_balancers(from_env, tmp_path):
+    text = "CLUSTER_NODE_1=a\nCLUSTER_LB_PROXY=lb:5000\nCLUSTER_LB_TRACKER=lb:5003,tracker:5003,10.0.0.9:5003\nNODE_CONFIG=own.yaml"
+    (tmp_path / "own.yaml").touch()
+    for variables in ({"ENABLE_TLS": "false"}, {"ENABLE_TLS": "true", "ENABLE_AUTH": "false"}):
+        from_env(text, **variables)
+        node = rendered(tmp_path, "node")
+        assert node["access"] == {"open": True} and node["registry"]["names"] == ["a:5000", "lb:5000", "tracker:5003"]
+    (tmp_path / "own.yaml").write_text("access: {htpasswd: /etc/users}")
+    assert "ENABLE_AUTH=true" in from_env(text, code=3, ENABLE_TLS="true", ENABLE_AUTH="false")
+
+
+def test_the_latest_release_accepts_the_files_of_a_rollback(from_env, tmp_path):
+    (tmp_path / "kraken_0.6.0_amd64.deb").touch()
+    from_env("CLUSTER_NODE_1=a\nAGENT_HOSTS=a\nKRAKEN_VERSION=0.6.0\nPACKAGE_DIR=.")
+    assert (tmp_path / "out/node/a/variables").read_text() == "KRAKEN_OPEN='true'\n"
+    released = released_binary(str(tmp_path))
+    for role in ("node", "agent"):
+        subprocess.run([released, "config", "check", "--kind", role, tmp_path / f"out/{role}/a/files/{role}.yaml"], check=True)
+
+
+def test_agents_reserve_a_fifth_of_the_disk_and_keep_strict_tags(from_env, tmp_path):
     from_env("CLUSTER_NODE_1=a\nAGENT_HOSTS=a")
     assert rendered(tmp_path, "agent")["store"] == {"reserve": "20%"}
+    assert "tags" not in rendered(tmp_path, "agent")["agent"]
 
 
 def test_a_release_before_0_6_is_refused(from_env, tmp_path):
@@ -111,9 +155,9 @@ def test_a_secret_goes_only_to_the_role_that_uses_it(from_env, tmp_path):
 
 
 def test_zones_can_be_subnets_and_values_without_effect_draw_warnings(from_env, tmp_path):
-    _, warnings = from_env('CLUSTER_NODE_1=b\nCLUSTER_NODE_1=a\nAGENT_HOSTS=10.0.1.7\nZONES="10.0.1.0/24=east 10.0.1.7=west"\nRECOVERY_ENABLED=maybe')
+    _, warnings = from_env('CLUSTER_NODE_1=b\nCLUSTER_NODE_1=a\nAGENT_HOSTS=10.0.1.7\nZONES="10.0.1.0/24=east 10.0.1.7=west"')
     assert yaml.safe_load((tmp_path / "out/agent/10.0.1.7/files/agent.yaml").read_text())["agent"]["zone"] == "east"
-    for text in (".env:2 overrides .env:1", "10.0.1.7=west applies to no host", "no zone, such as a", "RECOVERY_ENABLED"):
+    for text in (".env:2 overrides .env:1", "10.0.1.7=west applies to no host", "no zone, such as a"):
         assert text in warnings
 
 

@@ -13,7 +13,7 @@ from tests.harness.released import LATEST, released_binary
 pytestmark = [pytest.mark.long, pytest.mark.timeout(2400), pytest.mark.needs("containerd", "runc", "iptables", "busybox", "skopeo")]
 CHART = ROOT / "deploy/helm"
 REGISTRY = "kraken.default.svc.cluster.local:5000"
-INSTALL = f"helm install kraken {CHART} --set image=localhost/kraken:1,agent.cacheReserve=64MB --wait"
+INSTALL = f"helm install kraken {CHART} --set image=localhost/kraken:1,agent.cacheReserve=64MB,node.antiAffinity=preferred --wait"
 UPGRADE = f"helm upgrade kraken {CHART} --reuse-values --set"
 CONTAINERS = "kubectl get pod kraken-{0,1,2} -o jsonpath='{.items[*].status.containerStatuses[*].containerID}'"
 # A post-renderer that gives the nodes the labels that they have in the released data.
@@ -123,6 +123,7 @@ def test_the_latest_release_is_upgraded_with_its_values(sandbox, image):
     kubernetes.load(sandbox, "old", "localhost/old")
     sandbox.run("helm install kraken deploy/helm --set image=localhost/old:1,runtime.registries={quay.io} --wait")
     sandbox.wait("test -e /etc/containerd/certs.d/quay.io/hosts.toml")
+    assert "share the worker sandbox" in sandbox.run(f"helm upgrade kraken {CHART} --set image=localhost/kraken:1", code=1)
     sandbox.run("""kubectl patch statefulset kraken -p '{"spec": {"updateStrategy": {"rollingUpdate": {"partition": 2}}}}'""")
     sandbox.run(f"{UPGRADE} image=localhost/kraken:1; kubectl rollout status statefulset/kraken; kubectl delete pod kraken-0")
     sandbox.wait("kubectl wait --for condition=Ready pod/kraken-0; kubectl exec kraken-0 -- kraken version | grep 0.6.0")

@@ -44,7 +44,7 @@ def test_both_installers_work_without_apt(sandbox, deb):
     assert "[1/" not in sandbox.run("./scripts/production_deploy.sh")
     node.run("sudo rm /etc/kraken/.package")  # as for an upgrade
     assert "origin0: install" in sandbox.run("./scripts/production_deploy.sh")
-    fetch, token = f"curl -fsSL http://{node}:5000/install", node.run("sudo kraken cert token --agents").strip()
+    fetch, token = f"curl -fsSk https://{node}:5000/install", node.run("sudo kraken cert token --agents 2>/dev/null").strip()
     on_arm64 = "uname() { echo aarch64; }; export -f uname"
     agent.run(f"{on_arm64}; ({fetch} | KRAKEN_TOKEN={token} bash 2>&1 || true) | grep 'not for arm64; set KRAKEN_PACKAGE'; test ! -e /usr/bin/kraken")
     agent.run(f"curl -fsSk https://{node}:5000/install/package -o own.deb; {fetch} | KRAKEN_TOKEN={token} KRAKEN_PACKAGE=own.deb bash; grep 3GB /etc/kraken/agent.yaml")

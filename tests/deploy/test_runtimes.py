@@ -19,7 +19,7 @@ SNAPSHOT = "tar -c --sort=name --mtime=@0 -C /etc containerd containers docker |
 def start_hub(sandbox):
     sandbox.run(f"echo {ADDRESS} {HUB} >>/etc/hosts; kraken cert init --dir hub; kraken cert ensure node --dir hub --label hub --host {HUB} --out hub/tls")
     settings = {"node": {"host": ADDRESS}, "hashstate": {ADDRESS: {"label": "hub"}}, "proxy": {"port": 443}, "tls": {"dir": f"{sandbox.directory}/hub/tls"}}
-    sandbox.write("hub.yaml", json.dumps(settings))
+    sandbox.write("hub.yaml", json.dumps(settings | {"access": {"open": True}}))
     sandbox.start("hub", "kraken node --config hub.yaml")
     sandbox.run("kraken health --local --wait 60")
     sandbox.environment["SSL_CERT_FILE"] = sandbox.directory / "hub/ca.crt"
@@ -29,9 +29,9 @@ def test_pulls_use_the_swarm_and_fall_back(sandbox, deb):
     node, agent = boot(sandbox, deb, 2)
     write_env(sandbox, [node], REGISTRY_NAMES="docker.io")
     sandbox.run(f"./scripts/production_deploy.sh; scp {deb} {agent}:")
-    token = node.run("sudo kraken cert token --agents").strip()
+    token = node.run("sudo kraken cert token --agents 2>/dev/null").strip()
     agent.run(f"printf 'KRAKEN_JOIN={node}\\nKRAKEN_TOKEN={token}\\n' | sudo tee /etc/default/kraken >/dev/null; sudo dpkg -i kraken_*.deb")
-    agent.run("sudo systemctl start kraken-agent; kraken health --agent --wait 60; test ! -e /etc/kraken/agent.yaml")
+    agent.run("sudo systemctl start kraken-agent; sudo kraken health --agent --wait 60; test ! -e /etc/kraken/agent.yaml")
     start_hub(sandbox)
 
     def beside_agent(script):
@@ -45,7 +45,7 @@ def test_pulls_use_the_swarm_and_fall_back(sandbox, deb):
         return f"{PULLS[runtime]} docker.io/library/{runtime}:{tag} >/dev/null"
 
     def received():
-        return sum(map(float, re.findall(r"} (\S+)", agent.run("curl -s localhost:16002/metrics | grep ^kr_p2p_received_bytes_total"))))
+        return sum(map(float, re.findall(r"} (\S+)", agent.run("sudo curl -s localhost:16002/metrics | grep ^kr_p2p_received_bytes_total"))))
 
     sandbox.write("/etc/docker/daemon.json", '{ "bridge": "none", "iptables": false }')
     sandbox.run("mkdir /etc/containerd; containerd config default | sed s,/opt/,/var/lib/opt/, >/etc/containerd/config.toml")

@@ -16,7 +16,8 @@ DEPLOY = "./scripts/production_deploy.sh"
 def empty(kraken, deb):
     with Sandbox(kraken) as sandbox:
         *nodes, agent, spare = boot(sandbox, deb, 5)
-        write_env(sandbox, nodes, [agent], CLUSTER_LB_PROXY=f"{ADDRESS}:5000")
+        sandbox.write("agent.yaml", f"agent: {{local_users: [{int(agent.run('id -u guest'))}]}}")
+        write_env(sandbox, nodes, [agent], CLUSTER_LB_PROXY=f"{ADDRESS}:5000", AGENT_CONFIG=sandbox.directory / "agent.yaml")
         yield SimpleNamespace(sandbox=sandbox, run=sandbox.run, nodes=nodes, agent=agent, spare=spare)
 
 
@@ -43,7 +44,8 @@ def test_the_default_cluster_is_secured_and_works(site):
     status = "curl -s -o /dev/null -w '%{http_code}' --cacert state/pki/ca.crt"
     assert site.run(f"curl -fs http://{node}:{{5000,5003,15003}}/health") == "OK\n" * 3
     assert site.run(f"curl -s http://{{{node}:15000,{site.agent}:16000}}/v2/").count("use https://") == 2
-    site.agent.run("curl -fs http://localhost:16000/v2/")
+    pull = "curl -s -o /dev/null -w '%{http_code} ' http://localhost:16000/v2/kraken/dist/manifests/latest"
+    assert site.agent.run(f"sudo {pull}; sudo -u guest {pull}; {pull}") == "200 200 401 "
     assert site.run(f"{status} https://{node}:5000/v2/") == "401"
     assert site.run(f"{status} -u admin:$(cat state/pki/admin.password) https://{node}:14002/status") == "200"
     node.run("systemctl is-enabled kraken-node; test ! -e /etc/kraken/tls/ca.key; test ! -r /etc/kraken/tls/node.key; sudo kraken health --local")
@@ -79,8 +81,8 @@ def test_nginx_balances_the_nodes(site):
 
 
 def test_the_install_script_makes_a_host_an_agent(site):
-    host, fetch = site.spare, f"curl -fsSL http://{site.nodes[0]}:5000/install"
-    token = site.nodes[0].run("sudo kraken cert token --agents").strip()
+    host, fetch = site.spare, f"curl -fsSk https://{site.nodes[0]}:5000/install"
+    token = site.nodes[0].run("sudo kraken cert token --agents 2>/dev/null").strip()
     assert "set KRAKEN_TOKEN" in host.run(f"{fetch} | bash", code=1)
     assert "does not match this cluster's CA" in host.run(f"{fetch} | KRAKEN_TOKEN=K1.{'0' * 64}{token[67:]} bash", code=1)
     for variable, cause in {"VM_IP=10.88.0.99": "not an address", "CACHE_SIZE=lots": "must be a size", "AGENT_PEER_PORT=22": "port 22 is in use"}.items():
@@ -98,7 +100,7 @@ def test_the_install_script_makes_a_host_an_agent(site):
 
 
 def test_a_truncated_install_script_runs_nothing(site):
-    script = site.run(f"curl -fsS http://{site.nodes[0]}:5000/install").rstrip()
+    script = site.run(f"curl -fsSk https://{site.nodes[0]}:5000/install").rstrip()
 
     def runs(text):  # the option ends it before it could change this machine
         return "TRACE" in subprocess.run(["bash", "-s", "--", "--invalid"], input="PS4=TRACE; set -x\n" + text, capture_output=True, errors="replace", check=False).stderr

@@ -73,6 +73,15 @@ def test_upgrade_interruptions_and_rollback(sandbox, deb):
     assert "cannot go back" in sandbox.run(f"KRAKEN_VERSION=0.6.0 {DEPLOY}", code=1)
 
 
+def test_an_open_cluster_is_upgraded_and_rolled_back(sandbox, deb):
+    node, agent = boot(sandbox, deb, 2)
+    add_released_package(sandbox, deb)
+    write_env(sandbox, [node], [agent], NODE_CONFIG="quick.yaml", ENABLE_TLS="false", ENABLE_AUTH="false")
+    for version in ("0.6.0", "", "0.6.0"):
+        assert "The cluster is open" in sandbox.run(f"KRAKEN_VERSION={version} {DEPLOY}")
+        assert ("0.6.0" in node.run("kraken version")) == bool(version)
+
+
 def test_a_stopped_cluster_is_upgraded_with_its_data(sandbox, deb):
     nodes = boot(sandbox, deb, 3)
     restore(sandbox, nodes)
@@ -164,7 +173,7 @@ def test_nodes_started_one_by_one_with_other_ports_and_a_shared_secret(sandbox, 
 
 def test_a_manual_cluster_is_adopted_with_its_settings(sandbox, deb):
     node, agent = boot(sandbox, deb, 2)
-    sandbox.write("node.yaml", f"hashstate: {{{node}: {{label: origin0, weight: 7}}}}\ntls: {{server: {{disabled: true}}}}\nblobs: {{path: /var/lib/kraken/own}}\n")
+    sandbox.write("node.yaml", f"hashstate: {{{node}: {{label: origin0, weight: 7}}}}\ntls: {{server: {{disabled: true}}}}\naccess: {{open: true}}\nblobs: {{path: /var/lib/kraken/own}}\n")
     sandbox.run(f"scp node.yaml {deb} {node}:")
     node.run("sudo sh -ec 'dpkg -i kraken_*.deb; cp node.yaml /etc/kraken; systemctl start kraken-node; kraken health --wait 60'")
     write_env(sandbox, [node])

@@ -24,6 +24,8 @@ def test_unfit_hosts_and_settings_stop_nothing(sandbox, deb):
     for node in nodes:
         node.run("sudo mount /srv/disk")
     assert "must be on one file system" in deploy("blobs: {path: /srv/disk}")
+    nodes[0].run("sudo install -d -m 777 /srv/open")
+    assert "other accounts have access to /srv/open" in deploy("metadata: {path: /srv/open}")
     assert "ProtectHome" in deploy("blobs: {path: /home/kraken/blobs}")
     assert "is not shared with" in deploy(disk, "BACKUP_DIR=/mnt/unmounted/kraken")
     nodes[2].run("sudo useradd --system kraken")
@@ -37,7 +39,9 @@ def test_unfit_hosts_and_settings_stop_nothing(sandbox, deb):
     pids = [node.main_pid() for node in nodes]
     assert "HOOK_TOKEN=it's secret\0" in nodes[0].run(f"sudo cat /proc/{pids[0]}/environ")
     assert "move /srv/metadata there first" in deploy("blobs: {path: /srv/disk/blobs}")
-    assert "nothing was stopped" in deploy(disk + "access: {htpasswd: /etc/absent}")
+    for node in nodes[:2]:
+        node.run("sudo cp /etc/kraken/tls/users /etc/absent; sudo chown kraken /etc/absent")
+    assert "no node was restarted" in deploy(disk + "access: {htpasswd: /etc/absent}")
     assert "[1/" not in deploy(disk, code=0)
     assert [node.main_pid() for node in nodes] == pids
 
@@ -59,11 +63,11 @@ def test_the_mirrors_follow_the_settings_without_restarts(sandbox, deb):
 
     nodes[1].run("sudo umount /mnt/shared")
     pids = [node.main_pid() for node in nodes]
-    assert f"warning: {nodes[1]}: /mnt/shared/kraken is not shared" in sandbox.run(f"MIRROR_REGISTRIES=second.test CLUSTER_LB_PROXY= {DEPLOY}")
+    assert f"{nodes[1]}: /mnt/shared/kraken is not shared" in sandbox.run(f"MIRROR_REGISTRIES=second.test CLUSTER_LB_PROXY= {DEPLOY}", code=8)
     assert set(agent.run(mirrors).split()) ^ set(before.split()) == {"first.test", "second.test"}
     assert [node.main_pid() for node in nodes] == pids
     assert "does not match the list" in agent.run("sudo rm -r /etc/containerd/certs.d/second.test; sudo kraken doctor", code=1)
 
-    sandbox.run(DEPLOY)
+    sandbox.run(DEPLOY, code=8)
     assert agent.run(mirrors) == before
     agent.run("sudo dpkg --purge kraken; sudo rmdir /etc/containerd")

@@ -27,7 +27,7 @@ def test_the_chart_passes_helm_lint():
     for values in (
         "",
         "runtime.name=none,node.replicas=1",
-        "runtime.name=k3s,runtime.registries={docker.io},node.antiAffinity=required,node.storageClass=fast,service.hosts={example.org}",
+        "runtime.name=k3s,runtime.registries={docker.io},node.antiAffinity=preferred,node.storageClass=fast,service.hosts={example.org}",
         "networkPolicy.enabled=true,serviceMonitor.enabled=true,serviceMonitor.credentialsSecret=metrics",
     ):
         for result in (helm("lint", values, "--strict"), helm("template", values)):
@@ -43,7 +43,8 @@ def test_the_chart_installs_the_alerts_and_the_labels_that_they_need():
 
 
 def test_the_chart_names_invalid_values():
-    for values, name in {"nod.replicas=3": "nod", "node.replicas=2": "replicas", "runtime.name=rkt": "runtime", "image=": "set `image`"}.items():
+    invalid = {"nod.replicas=3": "nod", "node.replicas=2": "replicas", "runtime.name=rkt": "runtime", "image=": "set `image`"}
+    for values, name in (invalid | {"node.config.access.open=true": "always has logins"}).items():
         result = helm("template", values)
         assert result.returncode != 0 and name in result.stdout
 
@@ -68,6 +69,14 @@ def test_the_chart_takes_the_usual_values():
     assert "example.org" in yaml.safe_load(made["ConfigMap", "-node-0.7.0"]["data"]["node.yaml"])["registry"]["names"]
     assert yaml.safe_load(made["ConfigMap", "-agent-0.7.0"]["data"]["agent.yaml"])["store"].items() >= {"size": "10GiB", "reserve": "20%"}.items()
     assert {("Ingress", ""), ("ResourceQuota", "")} <= set(made) and ("DaemonSet", "-cleanup") not in made
+
+
+def test_nodes_need_workers_of_their_own_unless_that_is_turned_off():
+    for values, kind in {"": "required", "node.antiAffinity=null": "required", "node.antiAffinity=preferred": "preferred"}.items():
+        made = resources(values)
+        assert list(made["StatefulSet", ""]["spec"]["template"]["spec"]["affinity"]["podAntiAffinity"]) == [f"{kind}DuringSchedulingIgnoredDuringExecution"]
+        assert ("--own-workers" in made["Job", "-check"]["spec"]["template"]["spec"]["containers"][0]["args"]) == (kind == "required")
+        assert "tags" not in yaml.safe_load(made["ConfigMap", "-agent-0.7.0"]["data"]["agent.yaml"])["agent"]
 
 
 def test_the_chart_admits_pods_by_network_or_service_account():
