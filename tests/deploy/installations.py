@@ -33,18 +33,16 @@ def join_token(node: Machine) -> str:
 
 
 def by_hand(site: Site, node_file: Path, agent_file: Path) -> Installed:
-    text = node_file.read_text()
-    members = list(yaml.safe_load(text)["hashstate"])
+    members = list(yaml.safe_load(node_file.read_text())["hashstate"])
     *nodes, agent = site.boot(*(f"node{number}" for number, _ in enumerate(members)), "agent")
     addresses = {member: node.address for member, node in zip(members, nodes, strict=True)}
 
     def localized(file: Path) -> str:
         return re.sub(r"[\w.-]+", lambda word: addresses.get(word[0], word[0]), file.read_text())
 
-    (token_variable,) = set(re.findall(r"\$\{(\w+)}", text))
-    token = {token_variable: secrets.token_hex(24)}
+    token = secrets.token_hex(24)
     for node in nodes:
-        node.environment |= token
+        node.environment["CLUSTER_TOKEN"] = token
         node.write("/etc/kraken/node.yaml", localized(node_file))
         node.start("node")
     agent.write("/etc/kraken/agent.yaml", localized(agent_file))
