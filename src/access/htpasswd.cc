@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "src/base/file.h"
+#include "src/base/secret.h"
 
 namespace kraken::access {
 namespace {
@@ -50,6 +51,7 @@ std::string wrong_user(std::string_view user) {
 
 Result<Htpasswd> Htpasswd::parse(std::string_view text, const std::string& file) {
   Htpasswd out;
+  text = without_byte_order_mark(text);
   for (std::size_t number = 1; !text.empty(); ++number) {
     std::string_view line = text.substr(0, text.find('\n'));
     text.remove_prefix(std::min(line.size() + 1, text.size()));

@@ -9,6 +9,7 @@
 #include "src/access/subject.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
+#include "src/base/secret.h"
 #include "src/core/base64.h"
 #include "src/core/digest.h"
 #include "src/core/json_text.h"
@@ -284,8 +285,8 @@ net::Task<std::string> Issuers::download(config::Issuer issuer, std::string addr
   // Read for each download, because Kubernetes rotates both files.
   const auto read_credentials = [&]() -> Result<> {
     if (!issuer.token_file.empty()) {
-      KR_TRY(const std::string token, file::read_all(issuer.token_file, kTokenBytesMax));
-      request.headers.set("Authorization", "Bearer " + token.substr(0, token.find_first_of("\r\n")));
+      KR_TRY(const std::string token, read_secret(issuer.token_file));
+      request.headers.set("Authorization", "Bearer " + token);
     }
     if (url.scheme != "https") return {};
     KR_TRY(const net::PemFile ca, net::PemFile::read(issuer.ca));

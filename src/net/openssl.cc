@@ -10,6 +10,7 @@
 #include <span>
 
 #include "src/base/hex.h"
+#include "src/base/secret.h"
 
 namespace kraken::net::openssl {
 namespace {
@@ -45,9 +46,15 @@ std::string taken(BIO* from) {
 Certificate next_certificate(BIO* from) { return Certificate(PEM_read_bio_X509(from, nullptr, nullptr, nullptr)); }
 
 Key read_key(const std::string& text, const std::string& passphrase) {
-  std::string given = passphrase;
-  const Bio from = reader(text);
-  return Key(PEM_read_bio_PrivateKey(from.get(), nullptr, give_passphrase, &given));
+  const auto read_with = [&](std::string given) {
+    const Bio from = reader(text);
+    return Key(PEM_read_bio_PrivateKey(from.get(), nullptr, give_passphrase, &given));
+  };
+  const std::string typed(without_byte_order_mark(passphrase));
+  if (Key key = read_with(typed); key || typed == passphrase) return key;
+  // `openssl -passout file:` takes the mark for a part of the passphrase.
+  ERR_clear_error();
+  return read_with(passphrase);
 }
 
 std::string key_fingerprint(const X509_PUBKEY* key) {

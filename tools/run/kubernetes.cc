@@ -5,6 +5,7 @@
 
 #include "config/values.h"
 #include "src/base/file.h"
+#include "src/base/secret.h"
 
 namespace kraken::tools {
 namespace {
@@ -17,7 +18,7 @@ Result<Reply> call_api_server(http::Method method, std::string target, std::stri
   const char* const port = std::getenv("KUBERNETES_SERVICE_PORT");
   if (host == nullptr || port == nullptr)
     return fail(Code::kInvalidArgument, "this command must run in a Kubernetes pod");
-  KR_TRY(const std::string token, file::read_all(account / "token", 1 << 20));
+  KR_TRY(const std::string token, read_secret(account / "token"));
   KR_TRY(const std::uint64_t port_number, config::parse_integer(port));
   net::TlsFiles trusted;
   KR_TRY(trusted.authorities.emplace_back(), net::PemFile::read(account / "ca.crt"));
