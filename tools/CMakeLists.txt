@@ -1,7 +1,7 @@
 # The subcommands, as a library so that tests can call them, and the binary.
 kraken_library(kraken_tools
   SOURCES
-    admin_session.cc asked.cc caller.cc commands.cc confirm.cc credentials.cc file_kind.cc host_config.cc job_follower.cc manual_command.cc conventions.cc image_names.cc openapi.cc routes_command.cc words.cc
+    admin_session.cc asked.cc caller.cc commands.cc confirm.cc credentials.cc file_kind.cc host_config.cc job_follower.cc manual_command.cc conventions.cc image_names.cc openapi.cc output.cc routes_command.cc words.cc
     access/access_command.cc access/cert_command.cc access/cert_revoke_command.cc access/cert_token_command.cc access/credential_helper.cc access/docker_credentials.cc access/grant_command.cc access/login_command.cc access/rights.cc access/sso.cc access/token_command.cc access/user_command.cc
     cluster/backend_repair_command.cc cluster/backup_command.cc cluster/backup_drill.cc cluster/backup_results.cc cluster/blob_repair_command.cc cluster/offline_repair_command.cc cluster/repair_command.cc cluster/ring_command.cc cluster/rollout_command.cc
     deploy/cert_commands.cc deploy/chart_check.cc deploy/site_commands.cc deploy/zone_command.cc

@@ -3,11 +3,11 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include <array>
 #include <cerrno>
 #include <csignal>
 #include <cstdio>
 #include <exception>
+#include <sstream>
 #include <system_error>
 
 #include <CLI/CLI.hpp>
@@ -18,6 +18,7 @@
 #include "tools/access/credential_helper.h"
 #include "tools/conventions.h"
 #include "tools/image_names.h"
+#include "tools/output.h"
 
 namespace {
 
@@ -35,7 +36,7 @@ Exit codes:
   4    server unreachable, no quorum, or requests keep failing; retry later
   5    not found
   6    corrupt data
-  8    partly done: some hosts or images were left out
+  8    partly done: some hosts, images or attachments were left out
   9    a conditional write lost against another change
   70   disk failure in a running node; the node can be restarted
   141  standard output was closed (broken pipe))";
@@ -45,13 +46,6 @@ void open_standard_descriptors() {
   for (int fd = 0; fd < 3; ++fd) {
     if (::fcntl(fd, F_GETFD) == -1 && ::open("/dev/null", O_RDWR) != fd) return;
   }
-}
-
-/// Into a pipe or a file all goes out at the end: a reader that has had enough, as `head -1`, changes neither what a command
-/// does nor its exit code.
-void gather_output() {
-  static std::array<char, 1 << 20> buffer;
-  if (::isatty(STDOUT_FILENO) == 0) std::setvbuf(stdout, buffer.data(), _IOFBF, buffer.size());
 }
 
 int end_output(int code) {
@@ -131,7 +125,12 @@ int parse_and_run(int argc, char** argv) {
   try {
     app.parse(std::move(words));
   } catch (const CLI::ParseError& e) {
-    if (e.get_exit_code() == 0) return app.exit(e);  // help and version
+    if (e.get_exit_code() == 0) {  // help and version
+      std::ostringstream text;
+      app.exit(e, text);
+      fmt::print("{}", text.str());
+      return kExitOk;
+    }
     if (const CLI::App& chosen = chosen_command(app); chosen.get_parent() != nullptr && chosen.get_require_subcommand_min() > 0)
       fmt::print(stderr, "{}\n", chosen.help("kraken"));
     fmt::print(stderr, "kraken: {}\n", explain_usage(app, e, first));
@@ -146,7 +145,7 @@ int parse_and_run(int argc, char** argv) {
 int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
   open_standard_descriptors();
-  gather_output();
+  kraken::tools::escape_output();
   // What is said here must not throw again.
   try {
     if (argc > 0 && std::string_view(argv[0]).ends_with("docker-credential-kraken")) return end_output(kraken::tools::run_credential_helper(argc > 1 ? argv[1] : ""));

@@ -11,6 +11,7 @@
 #include "tools/admin_session.h"
 #include "tools/cluster/blob_repair.h"
 #include "tools/caller.h"
+#include "tools/output.h"
 
 namespace kraken::tools {
 namespace {
@@ -77,7 +78,7 @@ int follow(AdminSession& cluster, const Words& words, std::string cursor) {
       for (const admin::RepairEvent& event : at.events) {
         const bool bad = !event.error.empty();
         if (bad && ++failed > kErrorsMax) continue;
-        if (terminal) fmt::print(stderr, "\r\033[K");
+        if (terminal) erase_line();
         print_event(event);
         if (!bad) ++(event.what == "deleted" ? deleted : made);
       }
@@ -90,19 +91,20 @@ int follow(AdminSession& cluster, const Words& words, std::string cursor) {
       if (at.has_moved_since(last)) moved = now;
       last = at;
       if (at.satisfied && at.events.empty()) {
-        if (terminal) fmt::print(stderr, "\r\033[K");
+        if (terminal) erase_line();
         fmt::print(stderr, "kraken: all blobs{} are balanced for ring {}: {} copies made, {} deleted\n",
                    words.origin.empty() ? "" : " of " + words.origin, at.epoch, made, deleted);
         return kExitOk;
       }
       if (terminal) {
-        fmt::print(stderr, "\r\033[K{}", progress);
+        erase_line();
+        fmt::print(stderr, "{}", progress);
       } else if (now - told > std::chrono::seconds(10)) {
         told = now;
         fmt::print(stderr, "kraken: {}; {}\n", progress, at.why);
       }
       if (now - moved > std::chrono::seconds(words.patience_s)) {
-        if (terminal) fmt::print(stderr, "\r\033[K");
+        if (terminal) erase_line();
         return report(Error{Code::kUnavailable, fmt::format("nothing moved for {} s: {}. The nodes go on by themselves; run it again to follow them",
                                                             words.patience_s, at.why)});
       }

@@ -10,6 +10,7 @@
 #include "src/base/json_fields.h"
 #include "tools/asked.h"
 #include "tools/command.h"
+#include "tools/output.h"
 
 namespace kraken::tools {
 namespace {
@@ -50,8 +51,8 @@ class Screen {
     }
     here_ = std::move(here);
     time_ = time;
-    fmt::print("{}{}", redraws_ ? "\x1b[H\x1b[J" : "",
-               rows.size() > 1 ? format_table(rows) : "This agent has no active torrents\n");
+    if (redraws_) clear_screen();
+    fmt::print("{}", rows.size() > 1 ? format_table(rows) : "This agent has no active torrents\n");
     if (with_peers_ && neighbours.size() > 1) fmt::print("\n{}", format_table(neighbours));
   }
 

@@ -9,6 +9,7 @@
 #include "tools/admin_session.h"
 #include "tools/diagnose/commands.h"
 #include "tools/diagnose/problem_output.h"
+#include "tools/output.h"
 
 namespace kraken::tools {
 namespace {
@@ -97,7 +98,7 @@ int show_top(const TopArguments& arguments, Output output) {
           "{}\n",
           cluster.document("top", {{"nodes", rates}, {"problems", json_fields::encode(status->problems)}}).dump());
     } else {
-      if (redraws) fmt::print("\x1b[H\x1b[2J");
+      if (redraws) clear_screen();
       print_rates(rates, *status);
     }
     flush_output();

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "tools/command.h"
+#include "tools/output.h"
 
 namespace kraken::tools {
 namespace {
@@ -15,7 +16,6 @@ constexpr std::size_t kBarWidth = 20;
 constexpr Duration kDrawEvery = std::chrono::milliseconds(250);
 constexpr Duration kStill = std::chrono::seconds(1);  // without a byte: something is waited for
 constexpr std::uint64_t kDirectBytes = 64 << 10;      // such blobs have no swarm to ask about
-constexpr const char* kEraseLine = "\r\x1b[K";
 
 /// fmt::print throws at a closed pipe, which only the main thread may do.
 template <class... Args>
@@ -33,7 +33,7 @@ Progress::Progress(std::string verb, Look look)
 
 Progress::~Progress() {
   watcher_ = {};
-  if (terminal_) std::fputs(kEraseLine, stderr);
+  if (terminal_) erase_line();
 }
 
 void Progress::add_total(std::uint64_t bytes) {
@@ -77,7 +77,8 @@ void Progress::done(const artifact::File& file, bool was_there) {
 
 void Progress::note(const std::string& line) {
   const std::scoped_lock lock(mutex_);
-  fmt::print(stderr, "{}{}\n", terminal_ ? "\r\x1b[K" : "", line);
+  if (terminal_) erase_line();
+  fmt::print(stderr, "{}\n", line);
 }
 
 void Progress::watch(const std::stop_token& stop) {
@@ -94,7 +95,10 @@ void Progress::watch(const std::stop_token& stop) {
     if (terminal_) {
       const std::uint64_t ahead = blob && running_.contains(*blob) ? seen.bytes - std::min(seen.bytes, running_[*blob]) : 0;
       // Without wrapping: a second line could not be drawn over.
-      show("{}\x1b[?7l{}{}\x1b[?7h", kEraseLine, bar(ahead), is_still ? ", " + waiting : peers_share(seen.from_peers));
+      erase_line();
+      control_terminal(stderr, "\x1b[?7l");
+      show("{}{}", bar(ahead), is_still ? ", " + waiting : peers_share(seen.from_peers));
+      control_terminal(stderr, "\x1b[?7h");
     } else if (std::exchange(told_, waiting) != waiting) {
       show("{}\n", waiting);
     }
@@ -115,7 +119,10 @@ std::string Progress::bar(std::uint64_t ahead) const {
 
 void Progress::finish() {
   watcher_ = {};
-  if (terminal_) show("{}{}\n", kEraseLine, bar(0));
+  if (terminal_) {
+    erase_line();
+    show("{}\n", bar(0));
+  }
   const double seconds = std::max(1e-3, std::chrono::duration<double>(system_clock().monotonic() - start_).count());
   const auto bytes = static_cast<double>(moved_by_wire_);
   show("{} transferred in {}, {}/s{}\n", human_bytes(bytes), human_duration(seconds), human_bytes(bytes / seconds),
