@@ -219,14 +219,15 @@ net::Task<Lease> ClientImpl::checkout(const ClientRequest& request) {
   auto executor = co_await boost::asio::this_coro::executor;
   auto& pool = pool_of(executor);
   // Whoever trusts others gets no connection that these checked.
-  const auto within = request.tls == nullptr && limits.certificates ? limits.certificates->client(request.servers) : nullptr;
+  const auto own = request.tls == nullptr && limits.certificates ? limits.certificates->client(request.servers) : nullptr;
+  const auto within = request.is_to_member ? request.tls : own;
   const auto tls = request.tls != nullptr ? request.tls : within;
   const std::string key = fmt::format("{}:{} {} {}", request.host, request.port, fmt::ptr(tls.get()), request.bypasses_proxy);
   KR_CO_TRY(Lease lease, pool.lease(key, request.discards_idle));
   if (lease.connection) co_return lease;
   const auto handshake = [&] {
     dials.add();
-    return connect_within({request.host, request.port}, request.dial_timeout, within, limits.certificates->dials_plain());
+    return connect_within({request.host, request.port}, request.dial_timeout, within, own ? limits.certificates->dials_plain() : request.may_be_plain);
   };
   const bool is_shared = within != nullptr && request.addresses.empty() && limits.proxies == nullptr;
   auto connected = co_await (is_shared ? pool.await_connection(key, lease, handshake, std::min(request.timeout, request.handshake_timeout)) : connect(request, tls, lease));

@@ -71,6 +71,8 @@ struct ClientRequest {
   bool bypasses_proxy = false;                       // for metadata services
   bool discards_idle = false;                        // the host's idle connections may be broken
   Duration handshake_timeout = std::chrono::seconds(15);  // within the cluster; the handshake itself goes on
+  bool is_to_member = false;  // `tls` is for a server of the cluster, and is used as ClientLimits::certificates would be
+  bool may_be_plain = false;  // such a request, if the server refuses TLS
 };
 
 /// Movable; on the loop that sent. Dropping it before the body's end closes the connection; after it, the connection

@@ -28,6 +28,7 @@ std::optional<C> read(const Surroundings& here, const char* name,
                       Result<config::Loaded<C>> (*load)(const config::LoadOptions&), std::vector<std::string>& notes) {
   config::LoadOptions options;
   options.file = here.folder / name;
+  options.only_addresses = true;
   // The process may have its KRAKEN_HOST from its unit; it listens on loopback as well.
   options.environment = [&here](const std::string& variable) {
     auto value = here.environment(variable);
@@ -64,6 +65,7 @@ class Places {
   /// An agent may run there, or a node.
   Result<> add_named(std::string_view text) {
     KR_TRY(const Target target, parse_target(text, 0));
+    scheme_ = target.scheme;
     if (target.port != 0) {
       add(target.host, target.port);
     } else {
@@ -79,7 +81,8 @@ class Places {
 
  private:
   void add(std::string_view host, std::uint16_t port) {
-    Target target{config::is_every_address(host) ? kLoopback : std::string(config::without_brackets(host)), port};
+    Target target{config::is_every_address(host) ? kLoopback : std::string(config::without_brackets(host)), port,
+                  scheme_};
     const auto same = [&](const Target& other) {
       return other.port == port && config::likeness(other.host, target.host) == config::Likeness::kSame;
     };
@@ -88,6 +91,7 @@ class Places {
   const Asked asked_;
   const Ports ports_;
   const std::vector<Target>& logins_;
+  client::Scheme scheme_ = client::Scheme::kAny;
   std::vector<Target> places_;
 };
 
@@ -172,6 +176,7 @@ Result<Target> find_asked(Caller& caller, const std::string& host, Asked asked) 
   for (const Login& login : saved_logins()) here.logins.push_back({login.host, login.port});
   std::vector<std::string> notes;
   KR_TRY(const std::vector<Target> places, places_to_ask(host, asked, here, notes));
+  caller.use(places.front().scheme);
   if (places.size() == 1 && notes.empty()) return places.front();
   std::string tried;
   for (const Target& place : places) {

@@ -36,7 +36,8 @@ CLI::Option* add_host_option(CLI::App& command, std::string& host,
                              const std::string& meaning = "Connect to this node (HOST[:ADMIN_PORT])");
 
 /// The process to ask. Of several that would do, the first that accepts connections; kUnavailable, with all that were
-/// tried, if none does. One that was named is not tried before it is asked. Blocks.
+/// tried, if none does. One that was named is not tried before it is asked. `caller` then uses the scheme that was
+/// written before it. Blocks.
 Result<Target> find_asked(Caller& caller, const std::string& host, Asked asked = Asked::kAnyNode);
 
 /// Says why there was none; the exit code.

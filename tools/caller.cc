@@ -3,11 +3,9 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <vector>
 
 #include "config/host.h"
-#include "src/net/certificates.h"
 #include "src/net/dial.h"
 #include "tools/access/sso.h"
 
@@ -45,27 +43,47 @@ Caller::Caller(net::Servers servers)
     : servers_(servers),
       loop_("tool"),
       pool_(1, 64),
-      client_(pool_, {.certificates = cli_certificates()}) {}
+      client_(pool_) {}
+
+void Caller::use(client::Scheme scheme) {
+  if (std::exchange(scheme_, scheme) == scheme) return;
+  login_.reset();
+  tls_.clear();
+}
 
 Result<Reply> Caller::send(http::ClientRequest request, const std::function<net::Task<Reply>(http::ClientRequest)>& how) {
-  request.servers = servers_;
-  if (!request.tls && std::getenv("KRAKEN_CERT") == nullptr && (!login_ || config::likeness(login_->host, request.host) != config::Likeness::kSame)) {
-    login_ = saved_login(request.host, request.port);
+  if (request.tls) return net::block_on(loop_.executor(), how(std::move(request)));
+  const Target target{request.host, request.port, scheme_};
+  const auto run = [&](http::ClientRequest ready) {
+    auto reply = net::block_on(loop_.executor(), how(std::move(ready)));
+    if (!reply) reply.error() = target.explain(reply.error());
+    return reply;
+  };
+  if (!login_ || config::likeness(login_->host, request.host) != config::Likeness::kSame) {
+    login_ = login_for(target);
     login_tls_ = nullptr;
   }
-  if (login_ && !request.tls) {
+  if (login_) {
     KR_CHECK(refresh(*login_));
+    login_ca_ = login_->ca;
     if (!login_tls_) {
       KR_TRY(login_tls_, tls_for(*login_));
     }
     http::ClientRequest authorized = request;
     authorized.tls = login_tls_;
     authorized.headers.set("Authorization", login_->authorization);
-    auto reply = net::block_on(loop_.executor(), how(std::move(authorized)));
+    auto reply = run(std::move(authorized));
     // kDenied: not a node, so nothing was sent. It may be an agent on the same host.
     if (reply || reply.error().code != Code::kDenied || servers_ == net::Servers::kNamed) return reply;
   }
-  return net::block_on(loop_.executor(), how(std::move(request)));
+  const std::string address = config::host_with_port(target.host, target.port);
+  if (!tls_.contains(address)) {
+    KR_TRY(tls_[address], tls_to(target, servers_, login_ca_));
+  }
+  request.tls = tls_[address];
+  request.is_to_member = true;
+  request.may_be_plain = target.may_fall_back();
+  return run(std::move(request));
 }
 
 Result<> Caller::accepts(const Target& target, Duration timeout) {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 
@@ -28,6 +29,8 @@ class Caller {
   /// Presents the saved login to its host, unless KRAKEN_CERT is set, and a certificate to all others (credentials.h).
   explicit Caller(net::Servers servers);
   Caller() : Caller(net::Servers::kNamed) {}
+  /// For all further requests, also to the cluster's other nodes. find_asked passes on what the user wrote.
+  void use(client::Scheme scheme);
   /// Whether something listens there.
   Result<> accepts(const Target& target, Duration timeout);
   /// Any status is a success. A body of more than 64 MB is kTooLarge.
@@ -41,8 +44,11 @@ class Caller {
   Result<Reply> send(http::ClientRequest request, const std::function<net::Task<Reply>(http::ClientRequest)>& how);
 
   const net::Servers servers_;
+  client::Scheme scheme_ = client::Scheme::kAny;
   std::optional<Login> login_;
   std::shared_ptr<const net::TlsClient> login_tls_;
+  std::optional<std::string> login_ca_;  // outlasts login_: the cluster's other nodes have TLS too
+  std::map<std::string, std::shared_ptr<const net::TlsClient>> tls_;  // by address, for requests without a login
   net::Loop loop_;
   net::FilePool pool_;
   http::Client client_;

@@ -10,9 +10,9 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
-#include "config/doubts.h"
 #include "config/host.h"
 #include "src/base/file.h"
+#include "src/base/secret.h"
 #include "src/core/base64.h"
 #include "src/core/json_text.h"
 #include "src/net/identity.h"
@@ -62,29 +62,75 @@ Result<std::string> write_logins(const std::vector<Login>& logins) {
   return path.string();
 }
 
-config::Tls tls_of_this_host() {
+bool names_files(const config::Tls& tls) { return !tls.cas.empty() || !tls.client.cert.path.empty(); }
+
+struct HostTls {
+  config::Tls files;
+  std::vector<client::Target> plain_agent = {};  // the ports of this host's agent, if it has no certificate
+};
+
+HostTls tls_of_this_host() {
   config::LoadOptions options = service_options(kNodeFile);
+  options.only_addresses = true;
   // The address does not matter here, and in the shell KRAKEN_HOST may be another node's, with a port.
   options.environment = [](const std::string& name) {
     auto value = service_variable(name);
     const bool is_unusable = name == "KRAKEN_HOST" && (!value || value->empty() || !config::wrong_host(*value).empty());
     return is_unusable ? std::optional<std::string>("127.0.0.1") : value;
   };
-  if (const auto node = config::load_node(options)) return net::cluster_files(node->config.tls, "node");
+  if (const auto node = config::load_node(options)) {
+    const config::Tls files = net::cluster_files(node->config.tls, "node");
+    if (names_files(files)) return {files};
+  }
   options.file = kAgentFile;
-  if (const auto agent = load_enrolled_agent(options)) return agent->config.tls.with_files_of("agent");
+  if (const auto loaded = load_enrolled_agent(options)) {
+    const config::AgentConfig& agent = loaded->config;
+    HostTls found{agent.tls.with_files_of("agent")};
+    if (agent.tls.server.disabled && !agent.tls.has_certificate())
+      for (const std::uint16_t port : {agent.agent.registry_port, agent.agent.server_port})
+        found.plain_agent.push_back({agent.agent.host, port});
+    return found;
+  }
   config::Tls enrolled;  // an agent that joined without a file
   if (::access(kJoinedFolder, F_OK) == 0) enrolled.dir = kJoinedFolder;
-  return enrolled.with_files_of("agent");
+  return {enrolled.with_files_of("agent")};
 }
 
-/// `variable` is the one that may have named the file. This host's own files are for root, so they get no warning.
-bool is_readable(const std::string& path, const char* variable) {
-  if (::access(path.c_str(), R_OK) == 0) return true;
-  const Error error = fail_errno(errno, path).error();
-  if (!variable_or_empty(variable).empty())
-    fmt::print(stderr, "kraken: warning: ignoring {}: {}\n", variable, error.detail);
-  return false;
+/// Those of this host's files that this user can read, unless the variables name others.
+config::Tls files_to_use(const config::Tls& host) {
+  const auto is_readable = [](const std::string& path) { return path.empty() || ::access(path.c_str(), R_OK) == 0; };
+  config::Tls tls;
+  if (std::ranges::all_of(host.cas, is_readable)) {
+    tls.cas = host.cas;
+    tls.name = host.name;
+    const config::Tls::End& own = host.client;
+    if (is_readable(own.cert.path) && is_readable(own.key.path) && is_readable(own.passphrase.path)) tls.client = own;
+  }
+  tls.client.disabled = host.client.disabled;
+  if (const std::string ca = variable_or_empty("KRAKEN_CA"); !ca.empty()) {
+    tls.cas = {ca};
+    tls.name = config::kNodesName;
+    tls.client.disabled = false;
+  }
+  if (const std::string directory = variable_or_empty("KRAKEN_CERT"); !directory.empty()) {
+    tls.client = {.cert = {directory + "/client.cert"}, .key = {directory + "/client.key"}, .passphrase = {}};
+    if (tls.cas.empty()) {
+      tls.cas = {directory + "/ca.crt"};
+      tls.name = config::kNodesName;
+    }
+  }
+  return tls;
+}
+
+Result<std::shared_ptr<const net::TlsClient>> client_with(const config::Tls& tls, net::Servers servers) {
+  net::TlsFiles files;
+  for (const std::string& path : tls.cas) {
+    KR_TRY(files.authorities.emplace_back(), net::PemFile::read(path));
+  }
+  KR_TRY(files.certificate, net::PemFile::read(tls.client.cert.path));
+  KR_TRY(files.key, net::PemFile::read(tls.client.key.path));
+  KR_TRY(files.passphrase, net::PemFile::read(tls.client.passphrase.path));
+  return net::TlsClient::make(files, true, tls.name, nullptr, servers);
 }
 
 /// Nodes answer to a shared name under the cluster's CA. Under another, they are verified by host name.
@@ -136,6 +182,11 @@ std::optional<Login> saved_login(std::string_view host, std::uint16_t port) {
   return found;
 }
 
+std::optional<Login> login_for(const client::Target& target) {
+  if (std::getenv("KRAKEN_CERT") != nullptr || target.scheme == client::Scheme::kHttp) return std::nullopt;
+  return saved_login(target.host, target.port);
+}
+
 Result<std::string> save_login(const Login& login, bool is_new) {
   std::vector<Login> logins = saved_logins();
   const auto is_replaced = [&](const Login& old) {
@@ -173,36 +224,34 @@ Result<std::shared_ptr<const net::TlsClient>> tls_for(const Login& login) {
                                .name = server_name_under(login.ca)});
 }
 
-config::Tls cli_tls() {
-  const config::Tls host = tls_of_this_host();
-  config::Tls tls{.dir = {}, .name = host.name, .cas = host.cas, .server = {}, .client = host.client};
-  tls.server.disabled = true;  // a server that does not speak TLS is asked without it
-  if (const std::string ca = variable_or_empty("KRAKEN_CA"); !ca.empty()) {
-    tls.cas = {ca};
-    tls.name = config::kNodesName;
-    tls.client.disabled = false;
+config::Tls cli_tls() { return files_to_use(tls_of_this_host().files); }
+
+Result<std::shared_ptr<const net::TlsClient>> tls_to(const client::Target& target, net::Servers servers,
+                                                     const std::optional<std::string>& login_ca) {
+  const std::shared_ptr<const net::TlsClient> plain;
+  if (target.scheme == client::Scheme::kHttp) return plain;
+  const bool is_https = target.scheme == client::Scheme::kHttps;
+  const HostTls host = tls_of_this_host();
+  const auto is_target = [&](const client::Target& one) {
+    return one.port == target.port && config::likeness(one.host, target.host) == config::Likeness::kSame;
+  };
+  if (!is_https && std::ranges::any_of(host.plain_agent, is_target)) return plain;
+
+  config::Tls tls = files_to_use(host.files);
+  const bool has_ca = !tls.client.disabled && !tls.cas.empty();
+  // Files that only root can read still show that the cluster has TLS.
+  const bool is_secured = names_files(host.files) && !host.files.server.disabled && !host.files.client.disabled;
+  if (!has_ca && !is_https && !login_ca && (!is_secured || config::is_loopback(target.host))) return plain;
+  if (!has_ca && login_ca && !login_ca->empty()) {
+    tls.cas = {*login_ca};
+    tls.name = server_name_under(*login_ca);
   }
-  if (const std::string directory = variable_or_empty("KRAKEN_CERT"); !directory.empty()) {
-    tls.client = {.cert = {directory + "/client.cert"}, .key = {directory + "/client.key"}, .passphrase = {}};
-    if (tls.cas.empty()) {
-      tls.cas = {directory + "/ca.crt"};
-      tls.name = config::kNodesName;
-    }
-  }
-  return tls;
+  const auto made = client_with(tls, servers);
+  if (!made) return fail(made.error().code, "{}; check --ca, KRAKEN_CA and KRAKEN_CERT", made.error().detail);
+  return made;
 }
 
-std::shared_ptr<const net::Certificates> cli_certificates() {
-  config::Tls tls = cli_tls();
-  if (!is_readable(tls.client.key.path, "KRAKEN_CERT") || !is_readable(tls.client.cert.path, "KRAKEN_CERT"))
-    tls.client = {};
-  if (tls.cas.empty() ||
-      !std::ranges::all_of(tls.cas, [](const std::string& ca) { return is_readable(ca, "KRAKEN_CA"); }))
-    return nullptr;
-  return net::Certificates::open(tls, {}).value_or(nullptr);
-}
-
-std::string read_password() {
+Result<std::string> read_password() {
   termios before{};
   const bool is_terminal = ::tcgetattr(STDIN_FILENO, &before) == 0;
   if (is_terminal) {
@@ -217,8 +266,9 @@ std::string read_password() {
     ::tcsetattr(STDIN_FILENO, TCSAFLUSH, &before);
     fmt::print(stderr, "\n");
   }
-  if (line.ends_with('\r')) line.pop_back();
-  return line;
+  auto password = secret_of(line);
+  if (!password) return std::unexpected(std::move(password).error().within("the password on standard input"));
+  return password;
 }
 
 }  // namespace kraken::tools

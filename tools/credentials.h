@@ -6,6 +6,7 @@
 #include <string>
 
 #include "src/base/file.h"
+#include "src/client/target.h"
 #include "src/net/certificates.h"
 
 namespace kraken::tools {
@@ -31,6 +32,8 @@ Result<UniqueFd> lock_login();
 std::vector<Login> saved_logins();
 /// The one for that host. The port decides between several clusters there.
 std::optional<Login> saved_login(std::string_view host, std::uint16_t port);
+/// The saved login that a command presents there: none with KRAKEN_CERT, or for http://.
+std::optional<Login> login_for(const client::Target& target);
 /// Replaces the cluster's login; a new one also becomes the latest. Returns the path of the file, which only its owner
 /// can read. REQUIRES: lock_login.
 Result<std::string> save_login(const Login& login, bool is_new);
@@ -40,12 +43,16 @@ Result<> forget_logins(std::string_view host);
 /// For connections that carry the login: no client certificate, and never plain HTTP or an enrolled agent.
 Result<std::shared_ptr<const net::TlsClient>> tls_for(const Login& login);
 
-/// The CAs from KRAKEN_CA and the certificate from KRAKEN_CERT. Each defaults to that of this host's node or agent.
+/// The CAs from KRAKEN_CA and the certificate from KRAKEN_CERT. Each defaults to that of this host's node or agent, if
+/// this user can read it.
 config::Tls cli_tls();
-/// Null without a usable CA. Warns on standard error about files that cannot be used.
-std::shared_ptr<const net::Certificates> cli_certificates();
+/// For connections that carry no saved login. `login_ca` is that of a login to the same cluster, if there is one. Null,
+/// for plain HTTP, only if the user wrote http://, or if nothing says that the server has TLS. A file that a variable
+/// names and that cannot be used is an error.
+Result<std::shared_ptr<const net::TlsClient>> tls_to(const client::Target& target, net::Servers servers,
+                                                     const std::optional<std::string>& login_ca);
 
-/// The first line of standard input. A terminal gets a prompt and no echo.
-std::string read_password();
+/// The first line of standard input, as secret_of reads it. A terminal gets a prompt and no echo.
+Result<std::string> read_password();
 
 }  // namespace kraken::tools

@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "src/client/image_choice.h"
 #include "src/client/layout.h"
 #include "src/client/selection.h"
 #include "src/client/work_directory.h"
@@ -13,21 +14,26 @@
 namespace kraken::client {
 namespace {
 
-/// The paths of the config and the layers: of the only image, or of the one whose tag ends the destination's name.
-Result<std::vector<artifact::File>> saved_files(const std::string& text, const std::string& destination) try {
+/// The paths of the chosen image's config and layers.
+Result<std::vector<artifact::File>> saved_files(const std::string& text, const ImageCandidate& destination,
+                                                const std::string& selected) try {
   const auto images = nlohmann::json::parse(text);
-  const auto is_destination = [&](const nlohmann::json& tag) {
-    return destination.ends_with("/" + std::filesystem::path(tag.get<std::string>()).filename().string());
-  };
-  std::vector<nlohmann::json> chosen;
-  for (const auto& image : images)
-    if (images.size() == 1 || std::ranges::any_of(image.value("RepoTags", nlohmann::json()), is_destination))
-      chosen.push_back(image);
-  if (chosen.size() != 1)
-    return fail(Code::kInvalidArgument, "the archive has {} images; save one, or push it under its saved name and tag",
-                images.size());
-  std::vector<artifact::File> files{{chosen[0].at("Config").get<std::string>()}};
-  for (const auto& layer : chosen[0].at("Layers")) files.push_back({layer.get<std::string>()});
+  std::vector<ImageCandidate> candidates;
+  std::vector<std::size_t> positions;  // of each candidate in `images`
+  for (std::size_t i = 0; i < images.size(); ++i) {
+    const std::string id = fmt::format("#{}", i + 1);
+    const auto names = images.at(i).value("RepoTags", nlohmann::json());
+    if (names.empty()) candidates.push_back({id, "", ""});
+    for (const auto& one : names) {
+      const auto name = one.get<std::string>();
+      candidates.push_back({id, name.substr(0, name.rfind(':')), name.substr(name.rfind(':') + 1)});
+    }
+    positions.resize(candidates.size(), i);
+  }
+  KR_TRY(const std::size_t chosen, choose_image(candidates, destination, selected));
+  const auto& image = images.at(positions[chosen]);
+  std::vector<artifact::File> files{{image.at("Config").get<std::string>()}};
+  for (const auto& layer : image.at("Layers")) files.push_back({layer.get<std::string>()});
   for (const artifact::File& file : files) KR_CHECK(artifact::check_path(file.path));
   return files;
 } catch (const nlohmann::json::exception&) {
@@ -42,9 +48,11 @@ Result<std::string> layer_type(const std::filesystem::path& path) {
   return fmt::format("application/vnd.oci.image.layer.v1.tar{}", compression);
 }
 
-Result<Digest> push_saved(const Transfer& transfer, const std::string& images, const std::string& reference) {
+Result<Digest> push_saved(const Transfer& transfer, const std::string& images, const std::string& reference,
+                          const std::string& selected) {
   Registry& registry = transfer.registry;
-  KR_TRY(auto files, saved_files(images, registry.name() + ":" + reference));
+  const ImageCandidate destination{reference, registry.repository().str(), reference};
+  KR_TRY(auto files, saved_files(images, destination, selected));
   transfer.observer.step("the layers to be hashed");
   nlohmann::json manifest{
       {"schemaVersion", 2}, {"mediaType", media_type::kOciManifest}, {"layers", nlohmann::json::array()}};
@@ -62,7 +70,8 @@ Result<Digest> push_saved(const Transfer& transfer, const std::string& images, c
   return Digest::of(manifest.dump());
 }
 
-Result<Digest> unpack_and_push(const Transfer& transfer, const std::string& archive, const std::string& reference) {
+Result<Digest> unpack_and_push(const Transfer& transfer, const std::string& archive, const std::string& reference,
+                               const std::string& selected) {
   transfer.observer.step("the archive to be unpacked");
   std::error_code absent;
   std::filesystem::remove_all(transfer.root, absent);
@@ -73,18 +82,18 @@ Result<Digest> unpack_and_push(const Transfer& transfer, const std::string& arch
   KR_CHECK(scan(transfer.root, {}));  // no link may lead to this host's files
   // Docker's index.json also lists the platforms that it did not save.
   if (const auto images = file::read_all(transfer.root / "manifest.json", kManifestBytesMax))
-    return push_saved(transfer, *images, reference);
-  if (is_layout(transfer.root)) return push_layout(transfer, reference);
+    return push_saved(transfer, *images, reference, selected);
+  if (is_layout(transfer.root)) return push_layout(transfer, reference, selected);
   return fail(Code::kInvalidArgument, "{} is not from `docker save`; to push its files, unpack it first", archive);
 }
 
 }  // namespace
 
-Result<Digest> push_archive(Transfer transfer, const std::string& reference) {
+Result<Digest> push_archive(Transfer transfer, const std::string& reference, const std::string& selected) {
   KR_TRY(const auto work, WorkDirectory::open(transfer.registry.name() + ":" + reference));
   // tar takes a name with a colon before the first slash for a remote host.
   const std::string archive = "." / std::exchange(transfer.root, work.path() / "archive");
-  const auto pushed = unpack_and_push(transfer, archive, reference);
+  const auto pushed = unpack_and_push(transfer, archive, reference, selected);
   work.remove();
   return pushed;
 }

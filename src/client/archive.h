@@ -5,7 +5,8 @@
 
 namespace kraken::client {
 
-/// `transfer.root` is the archive, which the host's `tar` unpacks. Returns the manifest's digest.
-Result<Digest> push_archive(Transfer transfer, const std::string& reference);
+/// `transfer.root` is the archive, which the host's `tar` unpacks. `selected` is as for choose_image. Returns the
+/// manifest's digest.
+Result<Digest> push_archive(Transfer transfer, const std::string& reference, const std::string& selected);
 
 }  // namespace kraken::client

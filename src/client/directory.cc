@@ -4,6 +4,7 @@
 
 #include "src/base/file.h"
 #include "src/client/leftovers.h"
+#include "src/client/secrets.h"
 #include "src/core/manifest.h"
 
 namespace kraken::client {
@@ -16,18 +17,27 @@ net::Task<> read_manifest(Registry& registry, std::string reference, std::string
   co_return Result<>();
 }
 
+Result<> refuse_foreign(const Transfer& transfer, const Survey& survey) {
+  std::vector<std::string> foreign;
+  for (const auto& [path, present] : survey.present)
+    if (present == Present::kForeign) foreign.push_back(path);
+  if (foreign.empty()) return {};
+  return fail(Code::kAlreadyExists,
+              "nothing was written, because these files in {} differ, and are not known to be from an earlier pull:{}\n"
+              "replace them with --overwrite, or keep them with --exclude",
+              transfer.root.string(), as_lines(foreign));
+}
+
 }  // namespace
 
 Result<Digest> push_directory(const Transfer& transfer, const std::string& reference, const Selection& selection) {
   Registry& registry = transfer.registry;
   transfer.observer.step("the files to be hashed");
   KR_TRY(auto files, scan(transfer.root, selection));
-  for (const artifact::File& file : files)
-    if (fs::path(file.path).filename() == ".env")
-      transfer.observer.note("warning: " + file.path + " may hold secrets; leave it out with --exclude .env");
   const bool is_model = std::ranges::any_of(files, artifact::is_weight, &artifact::File::path);
   const std::string model = is_model ? fs::path(registry.repository().str()).filename() : "";
   KR_CHECK(artifact::pack({files}, model));
+  KR_CHECK(refuse_secrets(transfer.root, files, selection));
   KR_CHECK(for_each_file(registry, files, [&](artifact::File& file) {
     return registry.pool().run([&transfer, &file] { return measure(transfer.root, file); });
   }));
@@ -39,7 +49,8 @@ Result<Digest> push_directory(const Transfer& transfer, const std::string& refer
   return Digest::of(packed.manifest);
 }
 
-Result<Digest> pull_directory(const Transfer& transfer, const std::string& reference, const Selection& selection) {
+Result<Digest> pull_directory(const Transfer& transfer, const std::string& reference, const Selection& selection,
+                              bool overwrites) {
   transfer.observer.step("the manifest");
   // A hub's revision may still be being imported.
   std::string manifest;
@@ -52,10 +63,16 @@ Result<Digest> pull_directory(const Transfer& transfer, const std::string& refer
   if (wanted.empty()) return fail(Code::kNotFound, "no file of the artifact matches --include and --exclude");
 
   KR_TRY(const UniqueFd lock, transfer.lock());
-  transfer.observer.step("the existing files to be checked");
+  KR_TRY(Survey survey, transfer.survey(std::move(wanted)));
+  if (!overwrites) KR_CHECK(refuse_foreign(transfer, survey));
   KR_TRY(auto leftovers, find_leftovers(transfer, version, selection));
+  if (!leftovers.obstacles.empty())
+    return fail(Code::kAlreadyExists,
+                "nothing was written; move these files away, which are where the artifact has a directory, or below "
+                "one of its files:{}",
+                as_lines(leftovers.obstacles));
   KR_CHECK(remove_leftovers(transfer, leftovers.in_the_way));
-  KR_CHECK(transfer.download(std::move(wanted)));
+  KR_CHECK(transfer.download(std::move(survey)));
   KR_TRY(leftovers, find_leftovers(transfer, version, selection));  // a file may have been edited meanwhile
   KR_CHECK(remove_leftovers(transfer, leftovers.outdated));
   if (leftovers.unknown_count > 0)

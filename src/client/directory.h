@@ -7,9 +7,11 @@
 
 namespace kraken::client {
 
-/// Limits and paths are checked before any file is read.
+/// Limits, paths and secrets (secrets.h) are checked before anything is sent.
 Result<Digest> push_directory(const Transfer& transfer, const std::string& reference, const Selection& selection);
-/// Removes the files that it wrote for other versions, and warns of any others.
-Result<Digest> pull_directory(const Transfer& transfer, const std::string& reference, const Selection& selection);
+/// Replaces or removes the files that it wrote for other versions, and warns of any others. If it would have to replace
+/// one of those without `overwrites`, it fails before it writes anything.
+Result<Digest> pull_directory(const Transfer& transfer, const std::string& reference, const Selection& selection,
+                              bool overwrites);
 
 }  // namespace kraken::client

@@ -30,10 +30,11 @@ Result<> set_executable(int fd, bool is_executable) {
 
 class FileDownload {
  public:
-  FileDownload(const Transfer& transfer, const artifact::File& file) : transfer_(transfer), file_(file) {}
+  FileDownload(const Transfer& transfer, const artifact::File& file, Present found)
+      : transfer_(transfer), file_(file), found_(found) {}
 
   net::Task<> run() {
-    KR_CO_TRY(const bool was_there, co_await pool_.run([this] { return keep_if_intact(); }));
+    const bool was_there = found_ == Present::kSame;
     if (!was_there) {
       KR_CO_CHECK(co_await pool_.run([this] { return open_partial(0); }));
       auto fetched = co_await fetch();
@@ -44,20 +45,16 @@ class FileDownload {
       KR_CO_CHECK(fetched);
     }
     co_return co_await pool_.run([&]() -> Result<> {
-      if (!was_there) KR_CHECK(publish());
+      KR_CHECK(was_there ? keep() : publish());
       transfer_.observer.done(file_, was_there);
       return {};
     });
   }
 
  private:
-  Result<bool> keep_if_intact() const {
-    const auto fd = file::open(path_, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
-    if (!fd || file::size(fd->get()).value_or(0) != file_.bytes) return false;
-    Sha256 hasher;
-    if (!hash_file(fd->get(), hasher) || hasher.finish() != file_.digest) return false;
-    KR_CHECK(set_executable(fd->get(), file_.is_executable));
-    return true;
+  Result<> keep() const {
+    KR_TRY(const UniqueFd fd, file::open(path_, O_RDONLY | O_NOFOLLOW | O_NONBLOCK));
+    return set_executable(fd.get(), file_.is_executable);
   }
 
   Result<> open_partial(int flags) {
@@ -110,6 +107,8 @@ class FileDownload {
     KR_CHECK(set_executable(fd_.get(), file_.is_executable));
     mark_as_pulled(fd_.get(), transfer_.registry.repository(), file_);
     KR_CHECK(file::sync(fd_.get()));
+    if (found_ != Present::kForeign && present_at(transfer_, file_) == Present::kForeign)
+      return fail(Code::kAlreadyExists, "it was written by someone else during the pull, and is kept");
     KR_CHECK(file::make_folders(path_.parent_path()));
     if (::rename(partial_.c_str(), path_.c_str()) != 0) return fail_errno(errno, "rename to " + path_.string());
     return {};
@@ -118,6 +117,7 @@ class FileDownload {
   const Transfer& transfer_;
   net::FilePool& pool_ = transfer_.registry.pool();
   const artifact::File& file_;
+  const Present found_;
   const fs::path path_ = transfer_.root / file_.path;
   const fs::path partial_ = transfer_.root / kPartialDirectory / Digest::of(file_.digest.hex() + file_.path).hex();
   UniqueFd fd_;
@@ -126,8 +126,8 @@ class FileDownload {
   bool has_resumed_ = false;
 };
 
-net::Task<> download_file(const Transfer& transfer, const artifact::File& file) {
-  FileDownload download(transfer, file);
+net::Task<> download_file(const Transfer& transfer, const artifact::File& file, Present found) {
+  FileDownload download(transfer, file, found);
   const auto result = co_await download.run();
   co_return result ? result : std::unexpected(result.error().within(file.path));
 }
@@ -160,13 +160,30 @@ Result<UniqueFd> Transfer::lock() const {
   return lock;
 }
 
-Result<> Transfer::download(std::vector<artifact::File> files) const {
-  KR_TRY(const auto directories, directories_of(root, files));
+Result<Survey> Transfer::survey(std::vector<artifact::File> files) const {
+  KR_CHECK(directories_of(root, files));
+  Survey found;
+  for (artifact::File& file : files)
+    if (found.present.emplace(file.path, Present::kNothing).second) found.files.push_back(std::move(file));
+  observer.step("the existing files to be checked");
+  const auto look_at = [&](const artifact::File& file) -> Result<> {
+    found.present.at(file.path) = present_at(*this, file);
+    return {};
+  };
+  KR_CHECK(for_each_file(registry, found.files, [&](const artifact::File& file) {
+    return registry.pool().run([&look_at, &file] { return look_at(file); });
+  }));
+  return found;
+}
+
+Result<> Transfer::download(Survey found) const {
+  KR_TRY(const auto directories, directories_of(root, found.files));
   KR_CHECK(file::make_folders(root / kPartialDirectory));
-  for (const artifact::File& file : files) observer.add_total(file.bytes);
+  for (const artifact::File& file : found.files) observer.add_total(file.bytes);
   observer.step("data");
-  const auto result =
-      for_each_file(registry, files, [this](const artifact::File& file) { return download_file(*this, file); });
+  const auto result = for_each_file(registry, found.files, [&](const artifact::File& file) {
+    return download_file(*this, file, found.present.at(file.path));
+  });
   std::error_code not_removed;
   if (result || !result.error().retryable()) fs::remove_all(root / kPartialDirectory, not_removed);
   KR_CHECK(result);

@@ -1,11 +1,12 @@
 #include "src/client/layout.h"
 
+#include <algorithm>
 #include <map>
 #include <nlohmann/json.hpp>
-#include <ranges>
 #include <set>
 
 #include "src/base/file.h"
+#include "src/client/image_choice.h"
 #include "src/core/manifest.h"
 
 namespace kraken::client {
@@ -33,6 +34,11 @@ Result<json> entries_of(const fs::path& layout) {
     KR_CHECK(Digest::parse(entry["digest"].get<std::string>()));
   }
   return std::move(index["manifests"]);
+}
+
+Result<json> entries_if_any(const fs::path& layout) {
+  if (std::error_code absent; !fs::exists(layout / "index.json", absent)) return json::array();
+  return entries_of(layout);
 }
 
 std::string annotation_of(const json& entry, const char* key) {
@@ -97,7 +103,8 @@ Result<Descriptor> pull_image(const Transfer& blobs, const std::string& referenc
   for (const Descriptor& part : manifest.references)
     if (part.is_child()) KR_CHECK(pull_image(blobs, part.digest.str(), depth + 1));
   KR_TRY(const UniqueFd lock, blobs.lock());
-  KR_CHECK(blobs.download(blobs_of(manifest)));
+  KR_TRY(Survey survey, blobs.survey(blobs_of(manifest)));
+  KR_CHECK(blobs.download(std::move(survey)));
   const Digest digest = Digest::of(body);
   KR_CHECK(file::replace(blobs.root / digest.hex(), body));
   return Descriptor{.digest = digest, .size = body.size(), .media_type = manifest.media_type};
@@ -125,11 +132,11 @@ json entry_for(const Descriptor& manifest, const Repository& repository, const s
   return entry;
 }
 
-/// The body, and the Link header.
-net::Task<std::pair<std::string, std::string>> get_page(Registry& registry, std::string path) {
+net::Task<> get_page(Registry& registry, std::string path, std::string& body, std::string& link) {
   KR_CO_TRY(auto response, co_await registry.send(registry.request(http::Method::kGet, path), "the referrers"));
-  KR_CO_TRY(std::string body, co_await response.read_all(kManifestBytesMax));
-  co_return std::pair(std::move(body), std::string(response.headers.first("Link")));
+  KR_CO_TRY(body, co_await response.read_all(kManifestBytesMax));
+  link = response.headers.first("Link");
+  co_return Result<>();
 }
 
 /// The digests of its referrers, and its tags by cosign's convention.
@@ -137,13 +144,14 @@ Result<std::vector<std::string>> attachments_of(Registry& registry, const Digest
   std::vector<std::string> found;
   std::vector<std::string> suffixes{".sig", ".att", ".sbom"};
   for (std::string path = "referrers/" + subject.str(); !path.empty() && found.size() <= kAttachmentsMax;) {
-    const auto page = registry.run(get_page(registry, path));
-    if (!page && page.error().code == Code::kNotFound) {  // it lacks the API
+    std::string body, link;
+    const std::uint64_t no_progress = 0;
+    const auto page = registry.run(with_retries(no_progress, [&] { return get_page(registry, path, body, link); }));
+    if (!page && page.error().code == Code::kNotFound && found.empty()) {  // it lacks the API
       suffixes.emplace_back();
       break;
     }
     KR_CHECK(page);
-    const auto& [body, link] = *page;
     KR_TRY(const Manifest list, Manifest::parse(body, media_type::kOciIndex));
     for (const Descriptor& referrer : list.references) found.push_back(referrer.digest.str());
     path = link.starts_with('<') && !list.references.empty() ? link.substr(1, link.find('>') - 1) : "";
@@ -151,7 +159,7 @@ Result<std::vector<std::string>> attachments_of(Registry& registry, const Digest
   for (const std::string& suffix : suffixes) {
     const std::string tag = "sha256-" + subject.hex() + suffix;
     auto head = registry.request(http::Method::kHead, "manifests/" + tag);
-    head.headers.set("Accept", "*/*");
+    head.headers.set("Accept", backend::accepting_manifests().get("Accept").value());
     const auto there = registry.run(registry.call(std::move(head), tag));
     if (there) found.push_back(tag);
     if (!there && there.error().code != Code::kNotFound) return std::unexpected(there.error());
@@ -173,6 +181,22 @@ Result<> pull_attachments(const Transfer& blobs, const Repository& name, const D
       if (is_new || !reference.contains(':'))
         entries.push_back(entry_for(one, name, reference.contains(':') ? "" : reference));
     }
+  }
+  return {};
+}
+
+/// A bare tag does not show that the entry is an earlier version of this image.
+Result<> refuse_replacing(Registry& registry, const fs::path& layout, const std::string& reference) {
+  KR_TRY(const json entries, entries_if_any(layout));
+  for (const json& entry : entries) {
+    const LayoutImage old = image_of(entry);
+    if (!old.repository.empty() || old.tag != reference) continue;
+    KR_TRY(const std::string manifest, registry.run(registry.get_manifest(reference)));
+    if (Digest::of(manifest) != old.digest)
+      return fail(
+          Code::kAlreadyExists,
+          "nothing was written, because {} has another tool's image with the tag {}; replace it with --overwrite",
+          layout.string(), reference);
   }
   return {};
 }
@@ -231,53 +255,44 @@ Result<> push_layout_image(Transfer transfer, const Digest& image, const std::st
   return push_image(transfer, image, reference, 0);
 }
 
-Result<Digest> push_layout(Transfer transfer, const std::string& reference) {
+Result<Digest> push_layout(Transfer transfer, const std::string& reference, const std::string& selected) {
   KR_TRY(const auto images, images_in(transfer.root));
-  const std::string destination = "/" + transfer.registry.repository().str();
-  const auto likeness = [&](const LayoutImage& one) {
-    const bool is_named = !one.repository.empty() && destination.ends_with("/" + one.repository);
-    return std::tuple(one.digest.str() == reference, is_named, one.tag == reference);
-  };
-  const LayoutImage chosen = std::ranges::max(images | std::views::reverse, {}, likeness);
-  const auto [is_digest, is_named, is_tagged] = likeness(chosen);
-  if (images.size() > 1 && !is_digest && !(is_tagged && (is_named || chosen.repository.empty())))
-    transfer.observer.note(
-        fmt::format("none of the layout's {} images has that name; pushing {}:{} ({}). --all pushes them all",
-                    images.size(), chosen.repository, chosen.tag, chosen.digest.str()));
-  KR_CHECK(push_layout_image(transfer, chosen.digest, reference));
-  return chosen.digest;
+  std::vector<ImageCandidate> candidates;
+  for (const LayoutImage& one : images) candidates.push_back({one.digest.str(), one.repository, one.tag});
+  const ImageCandidate destination{reference, transfer.registry.repository().str(), reference};
+  KR_TRY(const std::size_t chosen, choose_image(candidates, destination, selected));
+  KR_CHECK(push_layout_image(transfer, images[chosen].digest, reference));
+  return images[chosen].digest;
 }
 
-Result<Digest> pull_layout(Transfer transfer, const Repository& name, const std::string& reference,
-                           bool with_attachments) {
+Result<Pulled> pull_layout(Transfer transfer, const Repository& name, const std::string& reference,
+                           LayoutPull options) {
   const fs::path layout = std::exchange(transfer.root, transfer.root / kBlobDirectory);
+  if (!options.overwrites) KR_CHECK(refuse_replacing(transfer.registry, layout, reference));
   KR_TRY(const Descriptor top, pull_image(transfer, reference, 0));
   json added = json::array({entry_for(top, name, reference.contains(':') ? "" : reference)});
   if (reference.contains(':')) added[0]["annotations"][kNameKey] = name.str() + "@" + reference;
-  if (const auto pulled = with_attachments ? pull_attachments(transfer, name, top.digest, added) : Result<>(); !pulled)
-    transfer.observer.note("warning: the layout may lack signatures or other attachments: " + pulled.error().detail);
+  const auto attached = options.with_attachments ? pull_attachments(transfer, name, top.digest, added) : Result<>();
 
   KR_TRY(const UniqueFd lock, transfer.lock());
+  KR_TRY(json before, entries_if_any(layout));
   json entries = json::array();
-  if (std::error_code absent; fs::exists(layout / "index.json", absent)) {
-    KR_TRY(json before, entries_of(layout));
-    for (json& entry : before) {
-      const LayoutImage old = image_of(entry);
-      const auto replaces = [&](const json& other) {
-        const LayoutImage one = image_of(other);
-        return one.tag == old.tag && (old.repository.empty() || one.repository == old.repository) &&
-               (!one.tag.empty() || one.digest == old.digest);
-      };
-      // Other tools select an image by this annotation alone.
-      if (!old.tag.empty() && old.tag == reference) entry["annotations"][kTagKey] = old.repository + ":" + old.tag;
-      if (std::ranges::none_of(added, replaces)) entries.push_back(entry);
-    }
+  for (json& entry : before) {
+    const LayoutImage old = image_of(entry);
+    const auto replaces = [&](const json& other) {
+      const LayoutImage one = image_of(other);
+      return one.tag == old.tag && (old.repository.empty() || one.repository == old.repository) &&
+             (!one.tag.empty() || one.digest == old.digest);
+    };
+    // Other tools select an image by this annotation alone.
+    if (!old.tag.empty() && old.tag == reference) entry["annotations"][kTagKey] = old.repository + ":" + old.tag;
+    if (std::ranges::none_of(added, replaces)) entries.push_back(entry);
   }
   entries.insert(entries.end(), added.begin(), added.end());
   const json index{{"schemaVersion", 2}, {"mediaType", media_type::kOciIndex}, {"manifests", entries}};
   KR_CHECK(file::replace(layout / "index.json", index.dump(2) + "\n"));
   KR_CHECK(file::replace(layout / "oci-layout", "{\"imageLayoutVersion\": \"1.0.0\"}\n"));
-  return top.digest;
+  return Pulled{top.digest, attached ? std::nullopt : std::optional(attached.error())};
 }
 
 }  // namespace kraken::client

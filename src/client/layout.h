@@ -1,7 +1,8 @@
 #pragma once
-// An OCI image layout to and from a registry. Both return the manifest's digest. Blocks.
+// An OCI image layout to and from a registry. Blocks.
 // Threads: not on a loop.
 
+#include <optional>
 #include <vector>
 
 #include "src/client/transfer.h"
@@ -19,10 +20,18 @@ struct LayoutImage {
 Result<std::vector<LayoutImage>> images_in(const std::filesystem::path& layout);
 /// With its attachments.
 Result<> push_layout_image(Transfer transfer, const Digest& image, const std::string& reference);
-/// The only image, or else the one with the destination's name, or else the last.
-Result<Digest> push_layout(Transfer transfer, const std::string& reference);
+/// The image that choose_image finds. Returns its digest.
+Result<Digest> push_layout(Transfer transfer, const std::string& reference, const std::string& selected);
+
+struct LayoutPull {
+  bool with_attachments = true;
+  bool overwrites = false;  // another tool's image that has only the same tag for its name
+};
+struct Pulled {
+  Digest digest;
+  std::optional<Error> attachments = {};  // why some may be missing
+};
 /// Adds the image and its attachments, in place of one with the same name.
-Result<Digest> pull_layout(Transfer transfer, const Repository& name, const std::string& reference,
-                           bool with_attachments = true);
+Result<Pulled> pull_layout(Transfer transfer, const Repository& name, const std::string& reference, LayoutPull options);
 
 }  // namespace kraken::client

@@ -37,10 +37,26 @@ void mark_as_pulled(int fd, const Repository& repository, const artifact::File& 
   ::fsetxattr(fd, kPulledAttribute, mark.data(), mark.size(), 0);
 }
 
+Present present_at(const Transfer& transfer, const artifact::File& wanted) {
+  const fs::path path = transfer.root / wanted.path;
+  std::error_code error;
+  const fs::file_status status = fs::symlink_status(path, error);
+  if (status.type() == fs::file_type::not_found || fs::is_directory(status)) return Present::kNothing;
+  if (!fs::is_regular_file(status)) return Present::kForeign;
+  const std::string mark = read_mark(path);
+  artifact::File here{wanted.path};
+  if ((mark.empty() && fs::file_size(path, error) != wanted.bytes) || !measure(transfer.root, here))
+    return Present::kForeign;
+  if (here.digest == wanted.digest) return Present::kSame;
+  return mark == mark_of(transfer.registry.repository(), here) ? Present::kOtherVersion : Present::kForeign;
+}
+
 Result<Leftovers> find_leftovers(const Transfer& transfer, const artifact::Files& version,
                                  const Selection& selection) try {
   const Repository& repository = transfer.registry.repository();
   const fs::path root = fs::canonical(transfer.root);
+  artifact::Files selected{version.files};
+  std::erase_if(selected.files, [&](const artifact::File& file) { return !selection.has(file.path); });
   Leftovers found;
   for (fs::recursive_directory_iterator entry(root, fs::directory_options::skip_permission_denied), end; entry != end;
        ++entry) {
@@ -56,6 +72,7 @@ Result<Leftovers> find_leftovers(const Transfer& transfer, const artifact::Files
       (is_in_the_way(here.path, version) ? found.in_the_way : found.outdated).push_back(here.path);
       continue;
     }
+    if (is_in_the_way(here.path, selected)) found.obstacles.push_back(here.path);
     found.unknown.insert(artifact::is_weight(here.path) ? found.unknown.begin() : found.unknown.end(), here.path);
     if (++found.unknown_count > kUnknownNamedMax) found.unknown.pop_back();
   }

@@ -1,6 +1,6 @@
 #pragma once
-// Files in a pull's destination that do not belong to the pulled version. An extended attribute shows which of them
-// an earlier pull wrote, so the directory needs no extra file. Blocks.
+// Files in a pull's destination that are not those of the pulled version. An extended attribute shows which of them an
+// earlier pull wrote, so the directory needs no extra file. Blocks.
 
 #include "src/client/selection.h"
 #include "src/client/transfer.h"
@@ -10,6 +10,9 @@ namespace kraken::client {
 /// Does nothing on a file system without extended attributes.
 void mark_as_pulled(int fd, const Repository& repository, const artifact::File& file);
 
+/// A file that cannot be read is foreign.
+Present present_at(const Transfer& transfer, const artifact::File& wanted);
+
 struct Leftovers {
   // Written by a pull from this repository, and unchanged since.
   std::vector<std::string> in_the_way;  // of a new file or directory
@@ -17,6 +20,7 @@ struct Leftovers {
   // Any others. Only the first few are named, beginning with weights.
   std::vector<std::string> unknown;
   std::size_t unknown_count = 0;
+  std::vector<std::string> obstacles;  // those of them that are in the way of a selected file
 };
 
 Result<Leftovers> find_leftovers(const Transfer& transfer, const artifact::Files& version, const Selection& selection);

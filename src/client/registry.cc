@@ -14,13 +14,16 @@ Result<std::unique_ptr<Registry>> Registry::connect(const Target& target, Reposi
     const auto greeted = registry->run(registry->greet(target, credentials.login_tls, credentials.login));
     if (greeted) return registry;
     // kDenied: not a node. It may be an agent on the same host.
-    if (greeted.error().code != Code::kDenied || credentials.servers == net::Servers::kNamed) KR_CHECK(greeted);
+    const bool has_other_way = greeted.error().code == Code::kDenied
+                                   ? credentials.servers == net::Servers::kNamedOrAgents
+                                   : credentials.is_login_local && target.may_fall_back();
+    if (!has_other_way) return std::unexpected(target.explain(greeted.error()));
   }
-  const auto tls = credentials.certificates ? credentials.certificates->client(credentials.servers) : nullptr;
-  auto greeted = registry->run(registry->greet(target, tls, {}));
-  if (!greeted && greeted.error().code != Code::kDenied && tls && credentials.certificates->dials_plain())
-    greeted = registry->run(registry->greet(target, nullptr, {}));
-  KR_CHECK(greeted);
+  const auto login = credentials.is_login_local ? credentials.login : backend::RegistryCredentials::Value();
+  auto greeted = registry->run(registry->greet(target, credentials.tls, login));
+  if (!greeted && greeted.error().code != Code::kDenied && credentials.tls && target.may_fall_back())
+    greeted = registry->run(registry->greet(target, nullptr, login));
+  if (!greeted) return std::unexpected(target.explain(greeted.error()));
   return registry;
 }
 

@@ -5,18 +5,20 @@
 #include "src/client/target.h"
 #include "src/core/digest.h"
 #include "src/core/names.h"
-#include "src/net/certificates.h"
 #include "src/net/loop.h"
+#include "src/net/tls.h"
 #include "storage/backend/registry/registry_client.h"
 
 namespace kraken::client {
 
 struct Credentials {
   net::Servers servers = net::Servers::kNamed;
-  std::shared_ptr<const net::Certificates> certificates = nullptr;  // null: plain HTTP
+  std::shared_ptr<const net::TlsClient> tls = nullptr;  // null: plain HTTP
   // A saved login, which is tried first, and sent only over its own TLS settings.
   std::shared_ptr<const net::TlsClient> login_tls = nullptr;
   backend::RegistryCredentials::Value login = {};
+  bool is_login_local = false;  // it was saved for this very port on loopback, so any connection may carry it
+};
 };
 
 class Registry {

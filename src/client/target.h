@@ -5,9 +5,23 @@
 
 namespace kraken::client {
 
+/// What the user wrote before a host.
+enum class Scheme : std::uint8_t { kAny, kHttp, kHttps };
+
+/// "", "http://" or "https://".
+std::string_view prefix_of(Scheme scheme);
+/// Removes it from `address`.
+Scheme take_scheme(std::string_view& address);
+
 struct Target {
   std::string host;
   std::uint16_t port = 0;
+  Scheme scheme = Scheme::kAny;
+
+  /// Whether a server that refuses TLS is asked without it: only on loopback, and only if no scheme was written.
+  bool may_fall_back() const;
+  /// Adds the remedy to the error of a server that refused TLS.
+  Error explain(Error error) const;
 };
 
 /// "host", "host:port" or "http://host:port"; the default port where none is given.

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 
 #include "src/base/file.h"
+#include "src/base/printable.h"
 #include "src/net/parallel.h"
 #include "storage/backend/http_service.h"
 
@@ -65,6 +66,13 @@ Result<> measure(const std::filesystem::path& root, artifact::File& file) {
   KR_TRY(file.bytes, hash_file(fd.get(), hasher));
   file.digest = hasher.finish();
   return {};
+}
+
+std::string as_lines(const std::vector<std::string>& names) {
+  constexpr std::size_t kLinesMax = 100;
+  std::string lines;
+  for (std::size_t i = 0; i < std::min(names.size(), kLinesMax); ++i) lines += "\n  " + printable(names[i]);
+  return names.size() > kLinesMax ? fmt::format("{}\n  and {} more", lines, names.size() - kLinesMax) : lines;
 }
 
 }  // namespace kraken::client

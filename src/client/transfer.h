@@ -2,6 +2,7 @@
 // Files to and from a registry's blobs: several at once, verified, and continued after a broken connection. Blocks.
 
 #include <filesystem>
+#include <map>
 
 #include "src/artifact/files.h"
 #include "src/base/file.h"
@@ -27,6 +28,19 @@ class Observer {
 /// Below the destination, for unverified bytes. Only a download that can be resumed leaves it behind.
 inline constexpr std::string_view kPartialDirectory = ".kraken-partial";
 
+/// What the destination has at a file's path.
+enum class Present : std::uint8_t {
+  kNothing,
+  kSame,          // that content
+  kOtherVersion,  // what a pull from this repository wrote, unchanged since
+  kForeign,       // anything else but a directory
+};
+
+struct Survey {
+  std::vector<artifact::File> files;
+  std::map<std::string, Present> present;  // by path
+};
+
 struct Transfer {
   Registry& registry;
   Observer& observer;
@@ -36,8 +50,11 @@ struct Transfer {
   Result<> upload(std::vector<artifact::File> files) const;
   /// Creates `root`, and keeps other pulls out of it while the result is open.
   Result<UniqueFd> lock() const;
-  /// Skips the files that are intact. A file gets its name once it is verified and synced. REQUIRES: the lock.
-  Result<> download(std::vector<artifact::File> files) const;
+  /// Checks the paths and reads what is there. Writes nothing. REQUIRES: the lock.
+  Result<Survey> survey(std::vector<artifact::File> files) const;
+  /// Replaces what the survey found, but no file that has become foreign since. A file gets its name once it is
+  /// verified and synced. REQUIRES: the lock.
+  Result<> download(Survey found) const;
 };
 
 /// Runs `work` for eight files at a time, and begins no other after a failure.
@@ -49,5 +66,7 @@ net::Task<> with_retries(const std::uint64_t& position, std::function<net::Task<
 Result<std::uint64_t> hash_file(int fd, Sha256& hasher);
 /// Sets the file's size and digest.
 Result<> measure(const std::filesystem::path& root, artifact::File& file);
+/// For an error: each on a new, indented line. Of a long list, only the start.
+std::string as_lines(const std::vector<std::string>& names);
 
 }  // namespace kraken::client

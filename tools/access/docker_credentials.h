@@ -8,7 +8,7 @@
 
 namespace kraken::tools {
 
-/// None if they have nothing for that registry.
-std::optional<Login> docker_login(const client::Target& registry);
+/// None if they have nothing for that repository or its registry. A file that cannot be read or parsed is an error.
+Result<std::optional<Login>> docker_login(const client::Target& registry, const std::string& repository);
 
 }  // namespace kraken::tools

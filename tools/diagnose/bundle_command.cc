@@ -78,15 +78,14 @@ class Bundle {
     AdminSession cluster(host);
     const auto status = cluster.status();
     if (!status) return add("status.json", std::unexpected(status.error()));
-    const auto& [asked, port] = cluster.node;
     add("status.json", cluster.status_text());
     add("events.json", cluster.text(api::kStatus.events({5000})));
     add("tasks.json", cluster.text(api::kUpkeep.tasks({})));
     for (const auto& node : status->nodes) {
       std::string label = node.label;
-      const std::string address = label == status->asked ? asked : node.host;
+      const std::string address = label == status->asked ? cluster.node.host : node.host;
       std::ranges::replace(label, '/', '_');
-      add("metrics/" + label + ".txt", cluster.caller().get(address, port, "/metrics"));
+      add("metrics/" + label + ".txt", cluster.caller().get(address, cluster.node.port, "/metrics"));
     }
   }
 

@@ -15,6 +15,7 @@ class DoctorRemote final : public doctor::Remote {
     return caller_.get(host, port, path, timeout);
   }
   Result<admin::NodeStatus> node_status(const Target& node, Duration timeout) override {
+    caller_.use(node.scheme);  // for the node's metrics
     return session(node, timeout).node_status();
   }
   Result<admin::ClusterStatus> status(const Target& node, Duration timeout) override {
@@ -23,7 +24,7 @@ class DoctorRemote final : public doctor::Remote {
 
  private:
   static AdminSession session(const Target& node, Duration timeout) {
-    AdminSession cluster(config::host_with_port(node.host, node.port));
+    AdminSession cluster(std::string(client::prefix_of(node.scheme)) + config::host_with_port(node.host, node.port));
     cluster.timeout = timeout;
     return cluster;
   }

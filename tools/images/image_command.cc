@@ -1,6 +1,7 @@
 // kraken push and kraken pull: a directory or an OCI image layout to a registry and back (src/client).
 
 #include <CLI/CLI.hpp>
+#include <map>
 #include <nlohmann/json.hpp>
 
 #include "src/client/archive.h"
@@ -35,26 +36,30 @@ struct ImageName {
 };
 
 /// For a host that was named without one: that of its login, as other clients assume, or else `usual`.
-std::uint16_t port_of(const std::string& host, std::uint16_t usual) {
+std::uint16_t port_of(const Target& registry, const std::string& repository, std::uint16_t usual) {
   constexpr std::uint16_t kHttpsPort = 443;
   const Ports ports;
-  if (config::is_loopback(host)) return usual;
+  const std::string& host = registry.host;
+  if (config::is_loopback(host) || registry.scheme == client::Scheme::kHttp) return usual;
   if (const auto login = saved_login(host, 0); login && login->port != 0 && login->port != ports.admin) {
     const bool may_have_agent = usual == ports.agent && !ports.is_load_balancer(login->port);
     return may_have_agent ? usual : login->port;
   }
-  return docker_login({host, kHttpsPort}) && !Caller().accepts({host, usual}, std::chrono::seconds(2)) ? kHttpsPort
-                                                                                                       : usual;
+  const auto saved = docker_login({host, kHttpsPort}, repository);  // connect_registry reports an error
+  const bool may_be_https = registry.scheme == client::Scheme::kHttps || (saved && saved->has_value());
+  return may_be_https && !Caller().accepts({host, usual}, std::chrono::seconds(2)) ? kHttpsPort : usual;
 }
 
-/// "127.0.0.1:15000/library/app:v1" or "...@sha256:<hex>"; the tag is `latest` where none is given. Where `host` (of
-/// --host) is given no host stands before the repository; "/library/app:v1" has one that is to be found.
-Result<ImageName> parse_image(const std::string& text, const std::string& host, Asked asked, bool may_be_model) {
+/// "127.0.0.1:15000/library/app:v1" or "...@sha256:<hex>", perhaps after a scheme; the tag is `latest` where none is given. Where
+/// `host` (of --host) is given no host stands before the repository; "/library/app:v1" has one that is to be found.
+Result<ImageName> parse_image(std::string_view written, const std::string& host, Asked asked, bool may_be_model) {
   const std::uint16_t default_port = asked == Asked::kPush ? Ports().proxy : Ports().agent;
+  const client::Scheme scheme = client::take_scheme(written);
+  const std::string text(written);
   const std::size_t slash = host.empty() ? text.find('/') : text.starts_with("/") ? 0 : std::string::npos;
-  if (slash == std::string::npos && host.empty()) {
-    return fail(Code::kInvalidArgument, "\"{}\" is not host/repository:tag, for example 127.0.0.1:{}/library/app:v1",
-                text, default_port);
+  if ((slash == std::string::npos && host.empty()) || (scheme != client::Scheme::kAny && (slash == 0 || !host.empty()))) {
+    return fail(Code::kInvalidArgument, "the image must be HOST/REPOSITORY:TAG, for example 127.0.0.1:{}/library/app:v1, or with --host REPOSITORY:TAG",
+                default_port);
   }
   ImageName name;
   if (slash == 0 || !host.empty()) {
@@ -62,7 +67,7 @@ Result<ImageName> parse_image(const std::string& text, const std::string& host, 
     KR_TRY(name.registry, find_asked(caller, host, asked));
   } else {
     KR_TRY(name.registry, parse_target(text.substr(0, slash), 0));
-    if (name.registry.port == 0) name.registry.port = port_of(name.registry.host, default_port);
+    name.registry.scheme = scheme;
   }
   std::string rest = slash == std::string::npos ? text : text.substr(slash + 1);
   if (begins_with_host(rest)) {
@@ -83,14 +88,16 @@ Result<ImageName> parse_image(const std::string& text, const std::string& host, 
     rest.resize(colon);
   }
   KR_TRY(name.repository, Repository::parse(rest));
+  if (name.registry.port == 0) name.registry.port = port_of(name.registry, rest, default_port);
   return name;
 }
 
 /// Only where the registry has an agent's port; one whose API does not answer is not asked again.
 Progress::Look agents_word(const Target& registry) {
   if (registry.port != Ports().agent) return {};
-  return [host = registry.host, caller = std::make_shared<Caller>(),
-          answers = true](const std::string& blob) mutable -> Progress::Seen {
+  const auto caller = std::make_shared<Caller>();
+  caller->use(registry.scheme);
+  return [host = registry.host, caller, answers = true](const std::string& blob) mutable -> Progress::Seen {
     if (!answers) return {};
     try {
       const json said = json::parse(
@@ -116,8 +123,10 @@ struct Words {
   std::string host;
   std::string runtime;
   std::string directory;
+  std::string selected;
   client::Selection selection;
   bool all = false;
+  bool overwrite = false;
   bool no_attachments = false;
 };
 
@@ -126,19 +135,18 @@ bool is_plain_directory(const std::string& path) {
   return std::filesystem::is_directory(path, absent) && !client::is_layout(path);
 }
 
-Result<Digest> pull_files(const client::Transfer& transfer, const ImageName& image,
-                          const client::Selection& selection) {
+Result<Digest> pull_files(const client::Transfer& transfer, const ImageName& image, const Words& words) {
   client::Registry& registry = transfer.registry;
   const auto head = [&](const std::string& path) {
     return registry.run(registry.call(registry.request(http::Method::kHead, path), path));
   };
   // Only the hub's API passes on the letter case, which some mirrors require.
   if (image.spelling != image.repository.str()) std::ignore = head("/" + image.spelling + "/resolve/main/config.json");
-  const auto pulled = client::pull_directory(transfer, image.reference, selection);
+  const auto pulled = client::pull_directory(transfer, image.reference, words.selection, words.overwrite);
   if (pulled || image.has_reference || pulled.error().code != Code::kNotFound || head("manifests/latest") ||
       !head("manifests/main"))
     return pulled;
-  return client::pull_directory(transfer, "main", selection);
+  return client::pull_directory(transfer, "main", words.selection, words.overwrite);
 }
 
 Result<Digest> push(const ImageName& image, const Words& words) {
@@ -146,31 +154,36 @@ Result<Digest> push(const ImageName& image, const Words& words) {
   const bool is_image = !is_plain_directory(words.from);
   if (is_image && !words.selection.is_everything())
     return fail(Code::kInvalidArgument, "--include and --exclude do not apply to an image");
+  if (!is_image && !words.selected.empty()) return fail(Code::kInvalidArgument, "--select applies only to a layout or an archive");
   const auto push_image = client::is_layout(words.from) ? client::push_layout : client::push_archive;
   KR_TRY(const auto registry,
          connect_registry(image.registry, image.repository, net::Servers::kNamed, kResponseTimeout));
   Progress progress("push");
   const client::Transfer transfer{*registry, progress, words.from};
-  KR_TRY(const Digest digest, is_image ? push_image(transfer, image.reference)
+  KR_TRY(const Digest digest, is_image ? push_image(transfer, image.reference, words.selected)
                                        : client::push_directory(transfer, image.reference, words.selection));
   progress.finish();
   return digest;
 }
 
-Result<Digest> pull_from(const Repository& source, const ImageName& image, const Words& words) {
+Result<client::Pulled> pull_from(const Repository& source, const ImageName& image, const Words& words) {
   const bool is_layout = words.directory.empty();
   KR_TRY(const auto registry, connect_registry(image.registry, source, net::Servers::kNamedOrAgents, kResponseTimeout));
   Progress progress("pull", agents_word(image.registry));
   const client::Transfer transfer{*registry, progress, is_layout ? words.to : words.directory};
-  KR_TRY(const Digest digest,
-         is_layout ? client::pull_layout(transfer, image.repository, image.reference, !words.no_attachments)
-                   : pull_files(transfer, image, words.selection));
+  client::Pulled pulled{};
+  if (is_layout) {
+    const client::LayoutPull options{.with_attachments = !words.no_attachments, .overwrites = words.overwrite};
+    KR_TRY(pulled, client::pull_layout(transfer, image.repository, image.reference, options));
+  } else {
+    KR_TRY(pulled.digest, pull_files(transfer, image, words));
+  }
   progress.finish();
-  return digest;
+  return pulled;
 }
 
 /// A name that begins with a host is a repository of the cluster, or else an image of that mirrored registry.
-Result<Digest> pull(const ImageName& image, const Words& words) {
+Result<client::Pulled> pull(const ImageName& image, const Words& words) {
   const auto pulled = pull_from(image.repository, image, words);
   if (pulled || pulled.error().code != Code::kNotFound || image.upstream.empty()) return pulled;
   const std::string path = image.repository.str().substr(image.upstream.size());
@@ -190,7 +203,7 @@ Result<Digest> load_image(const ImageName& image, const std::string& runtime) {
   KR_TRY(const std::string manifest, registry->run(registry->get_manifest(image.reference)));
   std::vector<std::vector<std::string>> commands{
       {runtime, "pull", source}, {runtime, "tag", source, name}, {runtime, "rmi", source}};
-  if (runtime == "podman" && config::is_loopback(image.registry.host))
+  if (runtime == "podman" && (image.registry.may_fall_back() || image.registry.scheme == client::Scheme::kHttp))
     commands.front().emplace_back("--tls-verify=false");
   net::Loop loop("load");
   for (const auto& command : commands) {
@@ -206,20 +219,29 @@ Result<Digest> load_image(const ImageName& image, const std::string& runtime) {
 Result<> push_all(const Words& words) {
   KR_TRY(const auto images, client::images_in(words.from));
   const std::string prefix = words.to.substr(0, words.to.find_last_not_of('/') + 1);
+  std::string_view address = prefix;
+  client::take_scheme(address);
+  std::vector<std::string> names;
+  std::map<std::string, Digest> digests;  // by name
   for (const client::LayoutImage& one : images) {
-    if (one.repository.empty() && !prefix.contains('/') && words.host.empty())
+    if (one.repository.empty() && !address.contains('/') && words.host.empty())
       return fail(Code::kInvalidArgument,
                   "the layout has no name for {}; name a repository after the host, as in {}/team/app",
                   one.digest.str(), prefix);
-    const std::string name = prefix + (one.repository.empty() ? "" : "/" + one.repository) +
-                             (one.tag.empty() ? "@" + one.digest.str() : ":" + one.tag);
+    const std::string& name = names.emplace_back(prefix + (one.repository.empty() ? "" : "/" + one.repository) +
+                                                 (one.tag.empty() ? "@" + one.digest.str() : ":" + one.tag));
+    if (digests.emplace(name, one.digest).first->second != one.digest)
+      return fail(Code::kInvalidArgument, "nothing was pushed, because two images would be named {}; push each with --select", name);
+  }
+  for (const std::string& name : names) {
+    const Digest& digest = digests.at(name);
     KR_TRY(const ImageName image, parse_image(name, words.host, Asked::kPush, false));
     KR_TRY(const auto registry,
            connect_registry(image.registry, image.repository, net::Servers::kNamed, kResponseTimeout));
     Progress progress("push");
-    KR_CHECK(client::push_layout_image({*registry, progress, words.from}, one.digest, image.reference));
+    KR_CHECK(client::push_layout_image({*registry, progress, words.from}, digest, image.reference));
     progress.finish();
-    fmt::print("{} {}\n", one.digest.str(), name);
+    fmt::print("{} {}\n", digest.str(), name);
   }
   return {};
 }
@@ -230,6 +252,14 @@ int told(const Result<Digest>& digest, const char* what) {
   return kExitOk;
 }
 
+int told_with_attachments(const Result<client::Pulled>& pulled) {
+  if (!pulled) return report(pulled.error(), "pull");
+  fmt::print("{}\n", pulled->digest.str());
+  if (!pulled->attachments) return kExitOk;
+  report(*pulled->attachments, "the layout has the image, but may lack its signatures and other attachments; pull it again, or pass --no-attachments");
+  return kExitPartial;
+}
+
 }  // namespace
 
 void add_push(CLI::App& app, Invocation& invocation) {
@@ -237,23 +267,25 @@ void add_push(CLI::App& app, Invocation& invocation) {
   CLI::App* command = add_command(app, "push", "Push a directory, a model or an image to a registry", kContentGroup);
   command->add_option("layout", words->from, "Directory of files, OCI image layout, or archive from `docker save`")
       ->required();
-  command->add_option("image", words->to, "Destination: HOST[:15000]/REPOSITORY:TAG, or /REPOSITORY:TAG to use --host")
+  command->add_option("image", words->to, "Destination: [http://]HOST[:15000]/REPOSITORY:TAG, or /REPOSITORY:TAG to use --host")
       ->required();
   command
       ->add_option("--include", words->selection.include,
-                   "Push only the files whose path matches this shell pattern (repeatable)")
+                   "Push only the files whose path matches this shell pattern (repeatable). Files such as .env must be named")
       ->allow_extra_args(false);
   command
       ->add_option("--exclude", words->selection.exclude,
                    "Leave out the files and directories whose path or name matches this shell pattern (repeatable)")
       ->allow_extra_args(false);
+  command->add_option("--select", words->selected, "Push the layout's or archive's image that has this tag, name or digest")->type_name("IMAGE");
   command->add_flag("--all", words->all,
-                    "Push every image of the layout under its own name; the destination is then HOST[/PREFIX]");
+                    "Push every image of the layout under its own name; the destination is then HOST[/PREFIX]")
+      ->excludes("--select", "--include", "--exclude");
   add_host_option(*command, words->host, "Push to this registry (HOST[:PORT]) if the image has no host");
   command->footer(
       "Example:\n  skopeo copy docker://debian:12 oci:debian\n  kraken push debian 127.0.0.1/library/debian:12\n  "
       "kraken push debian /library/debian:12\n  kraken push ./checkpoint /models/team/ranker:main\n\nPrints the "
-      "manifest's digest.");
+      "manifest's digest. Refuses a directory with files that usually hold secrets.");
   command->callback([&invocation, words] {
     invocation.run = [words] {
       if (words->all) {
@@ -270,7 +302,7 @@ void add_push(CLI::App& app, Invocation& invocation) {
 void add_pull(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
   CLI::App* command = add_command(app, "pull", "Pull and verify a directory, a model or an image", kContentGroup);
-  command->add_option("image", words->from, "Source: HOST[:16000]/REPOSITORY:TAG or @DIGEST; omit HOST to use --host")
+  command->add_option("image", words->from, "Source: [http://]HOST[:16000]/REPOSITORY:TAG or @DIGEST; omit HOST to use --host")
       ->required();
   CLI::Option* layout =
       command->add_option("layout", words->to, "Layout directory to create or add to; required without --to or --load");
@@ -293,18 +325,19 @@ void add_pull(CLI::App& app, Invocation& invocation) {
       ->needs(to);
   command->add_flag("--no-attachments", words->no_attachments,
                     "Leave signatures and other referrers out of the layout");
+  command->add_flag("--overwrite", words->overwrite, "Also replace files, or a layout's tag, that no earlier pull wrote")->excludes(load);
   add_host_option(*command, words->host, "Pull from this agent or node (HOST[:PORT]) if the image has no host");
   command->footer(
       "Example:\n  kraken pull localhost/library/debian:12 /tmp/debian\n  kraken pull /library/debian:12 /tmp/debian\n "
       " kraken pull /models/team/ranker:main --to ranker --include '*.safetensors'\n\nPrints the manifest's digest. "
-      "Intact files are skipped, and interrupted ones are resumed.");
+      "Intact files are skipped, and interrupted ones are resumed.\nExits with 8 if a layout may lack attachments.");
   command->callback([&invocation, words] {
     if (words->to.empty() && words->directory.empty() && words->runtime.empty()) throw CLI::RequiredError("layout");
     invocation.run = [words] {
       auto image = parse_image(words->from, words->host, Asked::kPull, !words->directory.empty());
       if (!image) return refused(image.error());
       if (!words->runtime.empty()) return told(load_image(*image, words->runtime), "pull");
-      return told(pull(*image, *words), "pull");
+      return told_with_attachments(pull(*image, *words));
     };
   });
 }

@@ -7,8 +7,8 @@
 namespace kraken::tools {
 
 /// Presents the saved login to its host, unless KRAKEN_CERT is set, and a certificate to all others.
-/// Without either, it presents what Docker has for that host.
-Result<std::unique_ptr<client::Registry>> connect_registry(const client::Target& target, Repository repository,
+/// Without either, it presents what Docker has for that host. No password leaves this host without TLS.
+Result<std::unique_ptr<client::Registry>> connect_registry(client::Target target, Repository repository,
                                                            net::Servers servers, Duration timeout);
 
 }  // namespace kraken::tools

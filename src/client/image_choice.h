@@ -1,0 +1,22 @@
+#pragma once
+// Which image of a layout or an archive is pushed. Threads: pure functions.
+
+#include <string>
+#include <vector>
+
+#include "src/base/error.h"
+
+namespace kraken::client {
+
+/// One name of an image. The repository and the tag may be empty.
+struct ImageCandidate {
+  std::string id;  // the same for all names of the image
+  std::string repository, tag;
+};
+
+/// The index of the image that `selected` names, by tag, repository, both or id. Without that, of the only image, or of
+/// the one with the destination's tag, unless it is named like another repository. Otherwise fails, and lists them.
+Result<std::size_t> choose_image(const std::vector<ImageCandidate>& images, const ImageCandidate& destination,
+                                 const std::string& selected);
+
+}  // namespace kraken::client
