@@ -184,8 +184,12 @@ Result<client::Pulled> pull_from(const Repository& source, const ImageName& imag
 
 /// A name that begins with a host is a repository of the cluster, or else an image of that mirrored registry.
 Result<client::Pulled> pull(const ImageName& image, const Words& words) {
+  // A user who may read only the mirror is not told whether the cluster has such a repository.
+  const auto is_absent = [](const Result<client::Pulled>& result) {
+    return !result && (result.error().code == Code::kNotFound || result.error().code == Code::kDenied);
+  };
   const auto pulled = pull_from(image.repository, image, words);
-  if (pulled || pulled.error().code != Code::kNotFound || image.upstream.empty()) return pulled;
+  if (!is_absent(pulled) || image.upstream.empty()) return pulled;
   const std::string path = image.repository.str().substr(image.upstream.size());
   const auto source = Repository::parse(registry::mirror_path(image.upstream, true) + path);
   const auto mirrored = source ? pull_from(*source, image, words) : pulled;

@@ -83,6 +83,7 @@ class RuntimeCommand {
     if (!selection) return report(selection.error());
     const auto changes = plan(&*selection);
     if (!changes) return report(changes.error());
+    if (!changes->conflicts.empty()) return kExitFailed;
     return changes->files.empty() ? int{kExitOk}
                                   : report({Code::kConflict, "run `kraken runtime configure` to make these changes"});
   }
@@ -90,7 +91,8 @@ class RuntimeCommand {
   int configure() {
     if (!arguments_.until_stopped) {
       const auto done = configure_once();
-      return done ? int{kExitOk} : report(done.error());
+      if (!done) return report(done.error());
+      return has_conflicts_ ? kExitFailed : kExitOk;
     }
     block_stop_signals();
     for (;;) {
@@ -133,6 +135,7 @@ class RuntimeCommand {
     KR_TRY(files_, HostFiles::open(arguments_.root));
     KR_TRY(const Selection selection, select());
     KR_TRY(const Changes changes, plan(&selection));
+    has_conflicts_ = !changes.conflicts.empty();
     return apply(changes.files, selection.choices);
   }
 
@@ -192,6 +195,7 @@ class RuntimeCommand {
 
   RuntimeArguments arguments_;
   HostFiles files_;
+  bool has_conflicts_ = false;
   bool is_repeating_ = false;
   bool is_restarting_ = false;
 };
