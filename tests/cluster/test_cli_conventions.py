@@ -68,6 +68,9 @@ def test_a_layout_carries_several_images_with_their_signatures(cluster, team, tm
     by_name = {one.get("annotations", {}).get("org.opencontainers.image.ref.name"): one["digest"] for one in entries}
     assert (by_name["v1"], by_name[f"team-a/{team}/app:v1"]) == (database["digest"], index["digest"]), "each name selects one image"
 
+    guessed = cluster.run("push", str(tmp_path / "bundle"), f"{node.host}:5000/team-a/{team}/other:v1")
+    assert guessed.returncode == 1 and f"team-a/{team}/db:v1 ({database['digest']})" in guessed.stdout, guessed
+
     # As alice, whom only Docker's file names.
     credentials = {"auth": basic("alice")["Authorization"].removeprefix("Basic ")}
     assert base64.b64decode(credentials["auth"]).startswith(b"alice:")

@@ -45,7 +45,8 @@ def test_a_directory_comes_back_as_it_was(site: Site, tmp_path: Path) -> None:
     site.must(*pull, "--include", "*.sh", "--include", "empty")
     assert {name: os.access(out / name, os.X_OK) for name in read_tree(out)} == {"a/b/run.sh": True, "a/copy.sh": False, "empty": False}
     (out / "a/copy.sh").write_bytes(b"exit 1")
-    assert site.must(*pull).count("already exists") == 2
+    assert "a/copy.sh" in refused(site, *pull) and not (out / "config.json").exists()
+    assert site.must(*pull, "--overwrite").count("already exists") == 2
     assert read_tree(out) == FILES | {"link.json": b"{}"} and not (out / ".kraken-partial").exists()
     assert "matches --include" in refused(site, *pull, "--include", "*.onnx")
 
@@ -159,6 +160,21 @@ def test_a_pull_removes_only_what_it_wrote(site: Site, tmp_path: Path) -> None:
     assert "(2 in all)" in output and '"edited"' in output and "changed removed" in output
 
 
+def test_a_pull_replaces_only_what_it_wrote(site: Site, tmp_path: Path) -> None:
+    out, pull = tmp_path / "out", ("pull", f"{site.agents[0].host}/team-a/updated", "--to", str(tmp_path / "out"))
+    for files in ({"weights": b"1"}, {"weights": b"2"}):
+        site.must("push", write_tree(tmp_path / "in", files), "/team-a/updated")
+        site.must(*pull)
+        assert read_tree(out) == files
+    site.must("push", write_tree(tmp_path / "in", {"weights": b"3", "own": b"1", "link": b"2", "new/file": b"1"}), "/team-a/updated")
+    write_tree(out, {"own": b"2", "new": b"the user's"})
+    (out / "link").symlink_to("weights")
+    before = read_tree(out)
+    assert "  link\nkraken:   own\n" in refused(site, *pull)
+    assert "  new" in refused(site, *pull, "--overwrite")
+    assert read_tree(out) == before
+
+
 def test_a_cache_snapshot_is_pushed_without_what_is_excluded(site: Site, tmp_path: Path) -> None:
     write_tree(tmp_path / "models--a--b", {"blobs/1": b"weights"})
     source = write_tree(tmp_path / "models--a--b/snapshots/c", dict.fromkeys(["step/a", "step/.env", "step/.git/x", "logs/x", "catalogs/x"], b"x"))
@@ -166,6 +182,7 @@ def test_a_cache_snapshot_is_pushed_without_what_is_excluded(site: Site, tmp_pat
     os.symlink("step", f"{source}/latest")
     os.symlink(".", f"{source}/self")
     assert "the link self is a loop" in refused(site, "push", source, "/team-a/snapshot")
+    assert "  latest/.env\nkraken:   step/.env\n" in refused(site, "push", source, "/team-a/snapshot", "--exclude", "./self")
     site.must("push", source, "/team-a/snapshot", "--exclude", ".env", "--exclude", "logs/", "--exclude", "./self")
     site.must("pull", f"{site.agents[0].host}/team-a/snapshot", "--to", str(tmp_path / "out"))
     assert read_tree(tmp_path / "out") == {"model.gguf": b"weights", "step/a": b"x", "latest/a": b"x", "catalogs/x": b"x"}
@@ -180,6 +197,8 @@ def test_a_docker_archive_becomes_an_image(site: Site, tmp_path: Path) -> None:
     (layer,) = site.nodes[0].pull_manifest("team-a/saved", "v2").json()["layers"]
     assert (layer["size"], layer["mediaType"]) == (1024, "application/vnd.oci.image.layer.v1.tar")
     assert "has 2 images" in refused(site, "push", archive.name, "/team-a/saved:v3")
+    assert site.must("push", archive.name, "/team-a/saved:v3", "--select", "saved:v1")
+    assert site.nodes[0].pull_manifest("team-a/saved", "v3").json()["layers"][0]["size"] == 1
     assert "cannot unpack" in refused(site, "push", __file__, "/team-a/saved:v3")
 
 

@@ -42,8 +42,8 @@ def test_logging_in_to_the_cli_and_the_page(site: Site, tmp_path: Path) -> None:
     assert site.cli(*login, stdin=PASSWORD, HOME=home).returncode == 0 and saved.stat().st_mode & 0o077 == 0
     assert site.cli("status", "--host", site.node.host, HOME=home).returncode == 0
     assert site.cli("logout", HOME=home).returncode == 0
-    refused = site.cli("status", "--host", site.node.host, HOME=home, KRAKEN_CA="/missing").stderr
-    assert "kraken login" in refused and "KRAKEN_CA" in refused
+    assert "kraken login" in site.cli("status", "--host", site.node.host, HOME=home).stderr
+    assert "KRAKEN_CA" in site.cli("status", "--host", site.node.host, HOME=home, KRAKEN_CA="/missing").stderr
 
     page = request("GET", site.node.host, 14002, "/", headers={"Accept": "text/html"}, tls=site.no_certificate)
     assert page.headers["WWW-Authenticate"].startswith("Basic ")

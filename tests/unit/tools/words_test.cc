@@ -45,6 +45,12 @@ TEST(ParseTarget, TakesHostsWithAndWithoutPort) {
   EXPECT_EQ(parse_target("::1", 7)->port, 7);
   EXPECT_FALSE(parse_target("", 1));
   EXPECT_FALSE(parse_target("host:port", 1));
+  EXPECT_THAT(parse_target("https://alice:hunter@host", 1).error().detail, testing::Not(testing::HasSubstr("hunter")));
+}
+
+TEST(ParseTarget, OnlyLoopbackWithoutASchemeFallsBackToPlainHttp) {
+  for (const char* address : {"localhost", "127.0.0.9:5000", "[::1]"}) EXPECT_TRUE(parse_target(address, 1)->may_fall_back()) << address;
+  for (const char* address : {"https://localhost", "10.0.0.1", "127.0.0.1.example.com"}) EXPECT_FALSE(parse_target(address, 1)->may_fall_back()) << address;
 }
 
 TEST(ExitCodes, FollowTheKindOfError) {

@@ -16,6 +16,12 @@ std::string refusal_of(const std::string& text) {
   return parsed ? "taken" : parsed.error().detail;
 }
 
+TEST(Htpasswd, AByteOrderMarkIsNoPartOfTheFirstName) {
+  const auto users = Htpasswd::parse(std::string("\xEF\xBB\xBF") + "alice:" + kHash, "users");
+  ASSERT_TRUE(users) << users.error().detail;
+  EXPECT_EQ(users->hash_of("alice"), kHash);
+}
+
 TEST(Htpasswd, TakesUsersCommentsAndEmptyLines) {
   const auto users = Htpasswd::parse(std::string("# people\r\n\nalice:") + kHash + "\r\nci-1:" + kHash, "users");
   ASSERT_TRUE(users) << users.error().detail;

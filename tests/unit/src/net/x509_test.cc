@@ -56,6 +56,8 @@ TEST_F(X509Test, AKeyWithAPassphraseIsReadWithItAlone) {
                   .authorities = {}};
   const CertificateRequest request{.role = "client", .label = "ci", .hosts = {}, .lifetime = hours(1)};
   EXPECT_TRUE(issue(locked, request, now_));
+  locked.passphrase.text = "\xEF\xBB\xBFopen sesame\r\n";
+  EXPECT_TRUE(issue(locked, request, now_));
   for (const char* wrong : {"", "other\n"}) {
     locked.passphrase.text = wrong;
     EXPECT_THAT(issue(locked, request, now_).error().detail,

@@ -1,0 +1,59 @@
+#include "tools/access/docker_credentials.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+
+#include "tests/unit/temporary_folder.h"
+
+namespace kraken::tools {
+namespace {
+
+class DockerLoginTest : public testing::Test {
+ protected:
+  DockerLoginTest() { ::setenv("DOCKER_CONFIG", folder_.path().c_str(), 1); }
+  ~DockerLoginTest() override { ::unsetenv("DOCKER_CONFIG"); }
+
+  /// USER:PASSWORD for registry.test:5000/team/app, "none", or the error.
+  std::string found_in(const std::string& text) const {
+    EXPECT_TRUE(file::replace(folder_.path() / "config.json", text));
+    const auto login = docker_login({"registry.test", 5000}, "team/app");
+    if (!login) return login.error().detail;
+    if (!login->has_value()) return "none";
+    const auto [user, password] = (*login)->basic();
+    return user + ":" + password;
+  }
+  std::string found_under(const std::string& key) const {
+    return found_in(R"({"auths": {")" + key + R"(": {"auth": "YTpi"}}})");
+  }
+
+  const kraken::test::TemporaryFolder folder_;
+};
+
+TEST_F(DockerLoginTest, TakesEveryFormOfTheKey) {
+  for (const char* key : {"registry.test:5000", "https://registry.test:5000", "https://registry.test:5000/v2/",
+                          "http://registry.test:5000/v1/", "registry.test:5000/team", "registry.test:5000/team/app"})
+    EXPECT_EQ(found_under(key), "a:b") << key;
+}
+
+TEST_F(DockerLoginTest, TakesNoOtherHostsOrTeamsPassword) {
+  for (const char* key : {"registry.test", "registry.test:500", "https://registry.test:50001/v2/",
+                          "registry.test:5000/tea", "registry.test:5000/team/app/x", ""})
+    EXPECT_EQ(found_under(key), "none") << key;
+}
+
+TEST_F(DockerLoginTest, TheClosestKeyWins) {
+  EXPECT_EQ(found_in(R"({"auths": {"registry.test:5000": {"auth": "YTpi"},
+                                   "registry.test:5000/team": {"username": "c", "password": "d:e"}}})"),
+            "c:d:e");
+}
+
+TEST_F(DockerLoginTest, ASyntaxErrorIsNamedWithoutItsText) {
+  EXPECT_THAT(found_in("{\"auths\": {\n\"x\": {\"password\": \"hunter\n}}}"),
+              testing::AllOf(testing::HasSubstr("config.json:2 "), testing::Not(testing::HasSubstr("hunter"))));
+  EXPECT_EQ(found_in("\n"), "none");
+}
+
+}  // namespace
+}  // namespace kraken::tools
