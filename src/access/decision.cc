@@ -31,12 +31,6 @@ std::string host_of(const Operation& operation) {
   return host;
 }
 
-/// A browser attaches a saved login to requests that other sites make.
-bool is_cross_site(const Operation& operation) {
-  const std::string_view origin = operation.headers.first("Origin");
-  return !origin.empty() && !origin.ends_with("://" + host_of(operation));
-}
-
 Denial lacks(const Caller& caller, const std::string& permission) {
   Denial denial{403, caller.name() + " does not have " + permission};
   if (caller.subject.ends_with(kGroupsOmitted))
@@ -53,9 +47,6 @@ std::optional<Denial> decide_repository(const Rules& rules, const Caller& caller
     if (caller.subject == kAnyone) return Denial{401, "authentication required: anonymous access is not allowed"};
     return lacks(caller, fmt::format("{} permission on {}", name_of(need.verb), repository.substr(0, 255)));
   }
-  // The console leaves a login in the browser, and POST is the one write that needs no CORS preflight.
-  if (operation.method == http::Method::kPost && is_cross_site(operation))
-    return Denial{403, "cross-site requests are not allowed"};
   if (caller.token && !caller.token->covers(need.verb, repository))
     return Denial{401, "insufficient token scope; request a token with scope " + scope_for(operation),
                   "insufficient_scope"};
@@ -94,7 +85,6 @@ std::optional<Denial> decide(const Rules& rules, const Caller& caller, const Ope
       if (need.who == kTeamAdmin ? !rules.allow_somewhere(caller.subject, Verb::kAdmin)
                                  : !rules.allow_everywhere(caller.subject, Verb::kAdmin))
         return lacks(caller, "admin permission");
-      if (is_cross_site(operation)) return Denial{403, "cross-site requests are not allowed"};
       break;
   }
   if (caller.is_limited())

@@ -27,8 +27,8 @@ std::string without_middle(const std::string& error) {
 
 net::Task<> hand_out_task(UnpackQueue& queue, http::Exchange& exchange) {
   const http::RequestHead& head = exchange.request();
-  // Pods in agent.trusted_networks, and pages in a local browser, must not report for the host's runtime.
-  if (!config::is_loopback(head.remote_address) || http::is_proxied(head.headers) || head.headers.has("Origin"))
+  // Pods in agent.trusted_networks must not report for the host's runtime.
+  if (!config::is_loopback(head.remote_address) || http::is_proxied(head.headers))
     co_return co_await api::reply_text(exchange, "only a program on the agent's host may unpack", 403);
   KR_CO_TRY(const std::string body, co_await exchange.read_all(kUnpackReportBytesMax));
   const auto report = parse_message<unpack::Report>(body);

@@ -39,6 +39,7 @@ net::Task<void> send_on(http::Exchange& exchange, http::Client& client, ring::Ad
   request.target = std::move(target);
   request.headers = carried(head.headers);
   request.headers.remove("Authorization");  // decided here: passwords and tokens go no further
+  request.headers.remove("Origin");         // it belongs with the client's Host
   request.headers.set(header, "1");
   request.timeout = std::chrono::minutes(15);  // a commit of a large blob places it first
   if (head.has_body()) {

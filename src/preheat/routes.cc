@@ -203,7 +203,6 @@ std::string member_text(const json& object, std::string_view key) {
 /// Distribution repeats a refused notification forever, so an event that can never succeed is logged and skipped.
 net::Task<> take_notification(bool unpacks, Service& service, Exchange& exchange) {
   const RequestHead& head = exchange.request();
-  if (head.headers.has("Origin")) co_return fail(Code::kDenied, "browsers may not send notifications");
   KR_CO_TRY(const std::string body, co_await read_json(exchange));
   const json envelope = json::parse(body, nullptr, false);
   if (!envelope.is_object()) co_return fail(Code::kInvalidArgument, "decode body: not a JSON object");

@@ -49,7 +49,7 @@ def test_a_client_goes_on_from_where_its_upload_stands(cluster, team):
         again = node.registry("PATCH", location, body=content[:1_000_000], headers=chunk)
         assert (again.status, again.headers["Range"], again.headers["Location"]) == (416, "0-999999", location), again
     with socket.create_connection((cluster.nodes[1].host, 15000)) as broken:
-        broken.sendall(f"PATCH {location} HTTP/1.1\r\nHost: x\r\nContent-Range: 1000000-2999999\r\nContent-Length: 2000000\r\n\r\n".encode())
+        broken.sendall(f"PATCH {location} HTTP/1.1\r\nHost: localhost\r\nContent-Range: 1000000-2999999\r\nContent-Length: 2000000\r\n\r\n".encode())
         broken.sendall(content[1_000_000:2_500_000])
     rest = cluster.nodes[1].registry("PATCH", location, body=content[1_000_000:], headers={"Content-Range": "1000000-2999999"})
     assert (rest.status, rest.headers["Range"]) == (202, "0-2999999"), rest

@@ -59,8 +59,8 @@ def test_mistakes_and_slowness_are_no_failures(cluster: Production) -> None:
     assert node.registry("PUT", "/v2/team-a/app/manifests/v2", body=b"{}", tls=cluster.no_certificate).status == 401
     assert node.registry("PUT", f"/tags/team-a%2Fapp:v2/digest/{absent}").status == 500
 
-    download = f"GET /v2/team-a/app/blobs/{layer} HTTP/1.1\r\nHost: x\r\n\r\n"
-    upload = f"POST /v2/team-a/app/blobs/uploads/?digest={absent} HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 99\r\n\r\n"
+    download = f"GET /v2/team-a/app/blobs/{layer} HTTP/1.1\r\nHost: localhost\r\n\r\n"
+    upload = f"POST /v2/team-a/app/blobs/uploads/?digest={absent} HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\nContent-Length: 99\r\n\r\n"
     for process, text in ((agent, download), (node, download), (node, upload)):
         before = counted(process, "client_error")
         plain = socket.create_connection((process.host, process.registry_port), timeout=60)
