@@ -22,6 +22,7 @@ struct Security {
   config::HostList plain_from = {};  // may use plain HTTP, like loopback
   /// Unless null, hears of client certificates that could not be verified.
   std::function<void(const std::string& address, std::string_view error)> rejected = nullptr;
+  bool finds_accounts = false;  // for Way::account, of connections from loopback and `plain_from`
 };
 
 /// Whether Security::certifies_writers applies to the route.

@@ -13,6 +13,7 @@
 #include "http/forwarded.h"
 #include "src/base/log.h"
 #include "src/net/certificates.h"
+#include "src/net/local_peer.h"
 #include "src/net/timer.h"
 #include "src/net/x509.h"
 
@@ -152,6 +153,11 @@ Connection::Connection(Core& core, Set& set, net::Socket socket, bool refused)
   if (!ec) remote_address_ = text_of(remote.address());
   const auto local = wire_.socket.local_endpoint(ec);
   if (!ec) local_port_ = local.port();
+  const Security& security = core_.security;
+  if (security.finds_accounts && (config::is_loopback(remote_address_) || security.plain_from.has({}, remote_address_))) {
+    way_.is_from_this_host = net::is_from_this_host(wire_.socket);
+    if (way_.is_from_this_host) way_.account = net::peer_account(wire_.socket);
+  }
   set_.push_back(*this);
   core_.probe.connection_opened();
 }
