@@ -29,9 +29,10 @@ struct AgentHealth {
   std::optional<std::uint64_t> cache_bytes{};
   std::optional<std::uint32_t> last_pull_s{};  // ago
   std::optional<PullTotals> last_hour{};
+  bool can_encrypt = false;  // it uses TLS with peers if the nodes require that
   void fields(this auto& s, auto each) {
     KR_REQUIRED(uptime_s, traffic)
-    KR_SPARSE(unreachable, policy, version, zone, peer_port, cache_bytes, last_pull_s, last_hour)
+    KR_SPARSE(unreachable, policy, version, zone, peer_port, cache_bytes, last_pull_s, last_hour, can_encrypt)
   }
 };
 

@@ -23,7 +23,12 @@ p2p::Tuning tuning_of(const config::Scheduler& scheduler) {
 }  // namespace
 
 Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Storage& storage)
-    : config_(runtime.config), membership_(membership), storage_(storage), scope_(runtime.loops->next().executor()) {
+    : config_(runtime.config),
+      encrypts_after_rollout_(config_.p2p.encryption == "auto" && runtime.gate != nullptr),
+      membership_(membership),
+      metadata_(metadata),
+      storage_(storage),
+      scope_(runtime.loops->next().executor()) {
   const config::NodeConfig& config = runtime.config;
   tracker::ClusterHolders::Options placement;
   placement.max_replica = config.hashring.max_replica;
@@ -43,7 +48,7 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
   options.origin = true;
   options.zone = Zone::named(config.node.zone);
   options.loops = runtime.loops.get();
-  options.encryption = {.certificates = runtime.certificates, .is_on = config.p2p.encryption == "on"};
+  options.encryption = {.certificates = runtime.certificates, .mode = [this] { return encryption(); }};
   options.tuning = tuning_of(config.origin.scheduler);
   admission = std::make_unique<p2p::Admission>(
       runtime.certificates, [&runtime] { return p2p::Admission::Rule{.is_on = runtime.gate && runtime.checks_peers}; },
@@ -65,6 +70,13 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
   storage.blobs->set_swarm(
       [this](std::string name, Digest digest) { return copy_peer->join(*scheduler, std::move(name), digest); },
       [this](std::vector<Digest> digests) { return scheduler->release(std::move(digests)); });
+}
+
+p2p::Encryption::Mode Swarm::encryption() const {
+  using enum p2p::Encryption::Mode;
+  if (!encrypts_after_rollout_) return config_.p2p.encryption == "on" ? kRequired : kOff;
+  const bool knows_version = metadata_.groups->ring()->epoch != 0;
+  return knows_version && !metadata_.client->is_upgrade_finished() ? kPreferred : kRequired;
 }
 
 Result<> Swarm::start() {

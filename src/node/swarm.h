@@ -20,6 +20,10 @@ struct Swarm {
   void stop();
   net::Task<void> reload(const config::NodeConfig& config);
 
+  /// Under p2p.encryption `auto`, with authentication: peers may still dial in plaintext until the rollout is finished.
+  bool encrypts_after_rollout() const { return encrypts_after_rollout_; }
+  p2p::Encryption::Mode encryption() const;
+
   tracker::Agents agents;
   std::unique_ptr<tracker::ClusterHolders> holders;
   std::unique_ptr<tracker::ClusterMetaInfo> metainfo;
@@ -34,7 +38,9 @@ struct Swarm {
   net::Task<void> learn_zones();
 
   const config::NodeConfig& config_;
+  const bool encrypts_after_rollout_;
   Membership& membership_;
+  Metadata& metadata_;
   Storage& storage_;
   net::Scope scope_;
 };

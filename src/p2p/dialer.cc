@@ -35,7 +35,9 @@ net::Task<Dialer::Response> Dialer::exchange(PeerInfo peer, std::function<Handsh
   if (contacts_.is_lost(now(), peer.peer_id)) co_return fail(Code::kUnavailable, "it has just been unreachable");
   auto connection = contacts_.take(peer);
   Result<Decoded<Message>> frame = fail(Code::kClosed, "no idle connection");
-  if (connection) {
+  if (connection && !connection->wire->stream().has_tls() && context_.options.encryption.dials_with_tls()) {
+    connection->wire->close();  // it is older than the mode
+  } else if (connection) {
     Handshake own = make(*connection->wire);
     own.neighbours.clear();  // only Uber Kraken reads them
     frame = co_await net::with_deadline(context_.options.tuning.handshake_timeout,

@@ -4,7 +4,7 @@ namespace kraken::p2p {
 
 net::Loop& loop_for_handshake(const Context& context) {
   const SchedulerOptions& options = context.options;
-  return options.loops != nullptr && options.encryption.is_on ? options.loops->next() : context.loop;
+  return options.loops != nullptr && options.encryption.dials_with_tls() ? options.loops->next() : context.loop;
 }
 
 Handshake handshake_for(const SchedulerOptions& options, const Digest& name) {

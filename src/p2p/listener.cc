@@ -103,6 +103,7 @@ net::Task<void> Listener::respond_again(std::shared_ptr<Wire> wire, std::shared_
 /// The connection closes unless it is passed on. That is the only refusal that Uber Kraken's peers know.
 net::Task<void> Listener::respond(std::shared_ptr<Wire> wire, Decoded<Message> message) {
   PeerInfo peer{{}, wire->remote_address()};
+  KR_CO_CHECK(guard_.note_denial(peer, context_.options.encryption.check_plaintext(wire->stream())));
   if (message && !std::holds_alternative<Handshake>(*message))
     message = std::unexpected(Violation{Breach::kBadHandshake, "the first message is not a handshake"});
   if (!message) {

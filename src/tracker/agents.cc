@@ -45,7 +45,8 @@ Result<std::shared_ptr<const AgentHealth>> health_in(std::string_view json, cons
                      .peer_port = said->health->peer_port,
                      .cache_bytes = said->health->cache_bytes,
                      .last_pull_s = said->health->last_pull_s,
-                     .last_hour = said->health->last_hour};
+                     .last_hour = said->health->last_hour,
+                     .can_encrypt = said->health->can_encrypt};
   health.traffic.pulls.add(said->health->traffic.pulls, {}, name);
   health.traffic.peers.add(said->health->traffic.peers, {}, name);
   constexpr std::size_t kAddressBytes = 100;  // several must fit into a request to another node
@@ -63,6 +64,9 @@ net::Task<void> take(http::Exchange& exchange, Agents& agents, ClusterInfo info)
   const auto identity = certificate ? net::Identity::parse(certificate->chain.front().identity) : std::nullopt;
   KR_CO_TRY(const std::string policy, agents.hear(body, identity ? identity->label : "", info.node));
   nlohmann::json response{{"nodes", info.nodes}, {"ready", info.is_ready}, {"agents", agents.size()}};
+  response["open"] = info.is_open;
+  response["names"] = info.names;
+  response["p2p"]["encryption"] = info.peer_encryption;
   if (info.policy && info.policy->version != policy) response["policy"] = json_fields::encode(*info.policy);
   if (!info.id.empty()) response["cluster"] = info.id;
   if (!info.node.empty()) response["node"] = info.node;

@@ -4,8 +4,9 @@
 //
 //   POST /agents   {"name", "address", "port"?, "problem"?, "health"?}   its API, what it waits for, and AgentHealth
 //                  {"name", "address", "leaves": true, "except"?}   I stop, or now report to the node with that label
-//   200 {"nodes": [HOST, ...], "ready", "agents", "p2p": {"access": "on" | "off"}?}: see ClusterInfo; "agents" is
-//   how many report to this node. Or 400 with an error message. Uber Kraken's trackers answer 404.
+//   200 {"nodes": [HOST, ...], "ready", "agents", "open", "names": [HOST, ...],
+//        "p2p": {"access": ("on" | "off")?, "encryption": "off" | "preferred" | "required"}}: see ClusterInfo; "agents"
+//   is how many report to this node. Or 400 with an error message. Uber Kraken's trackers answer 404.
 //
 // In memory, of the node that was told: one that restarts hears of its agents within half a minute. Threads: any.
 
@@ -80,6 +81,9 @@ struct ClusterInfo {
   std::shared_ptr<const AgentPolicy> policy{};  // sent if the agent has another; null: it may be out of date
   std::string id = {};                          // empty until the cluster has formed
   std::string node = {};                        // this node's label
+  bool is_open = false;                         // access.open
+  std::vector<std::string> names = {};          // by which clients may address the cluster, and so its agents
+  std::string peer_encryption = {};             // the node's p2p::Encryption::Mode
 };
 
 /// `info` is called for each request, on any loop.

@@ -16,7 +16,6 @@ from tests.harness.production import RULES
 from tests.harness.released import released_binary
 
 MB = 1 << 20
-ENCRYPTED = "p2p: {encryption: 'on'}\n"
 
 
 class Site(Production):
@@ -39,7 +38,7 @@ def pull(agent: Agent, image: tuple[str, str]) -> None:
 
 @pytest.mark.sanitized
 def test_an_image_takes_one_connection_and_a_closed_one_is_replaced(kraken):
-    with Site(kraken, nodes=1, agents=1, node_yaml=ENCRYPTED, agent_yaml=ENCRYPTED) as site:
+    with Site(kraken, nodes=1, agents=1) as site:
         node, agent = site.start().nodes[0], site.agents[0]
         first, second = push(site, "team-a/app", *[200_000] * 12), push(site, "team-b/app", 200_000)
         pull(agent, first)
@@ -68,10 +67,17 @@ def is_listed(site: Cluster, agent: Agent, digest: str) -> bool:
     return any(one["ip"] == agent.host and one["complete"] for one in response.json()["peers"])
 
 
-def test_released_agents_exchange_pieces_with_new_ones(kraken, tmp_path):
-    with Site(kraken, nodes=1, agents=2) as site:
-        site.agents[0].binary = released_binary(str(tmp_path))
-        site.start()
+def test_released_agents_exchange_pieces_with_new_ones_and_hold_up_the_rollout(kraken, tmp_path):
+    with Site(released_binary(str(tmp_path)), nodes=1, agents=2) as site:
+        (node,), (old, new) = site.start().nodes, site.agents
+        site.kraken = os.path.abspath(kraken)
+
+        def upgrade(process):
+            process.stop()
+            site.wait_ready([process.start()])
+
+        upgrade(node)
+        upgrade(new)
         for seeder, downloader in (site.agents, reversed(site.agents)):
             image = push(site, "team-a/app", 4 * MB, 4 * MB)
             pull(seeder, image)
@@ -80,6 +86,13 @@ def test_released_agents_exchange_pieces_with_new_ones(kraken, tmp_path):
             pull(downloader, image)
             assert downloader.metric("kr_p2p_received_bytes_total", **{"from": "peer"}) > 0
         assert not any(one.metric("kr_p2p_protocol_violations_total") or one.metric("kraken_p2p_denied_total") for one in site.agents)
+
+        assert old.api("POST", "/x/heartbeat").status == 200
+        wait_for(lambda: old.name in json.dumps(node.status()["agents"]), 40, "the node has heard of the released agent")
+        refused = site.run("rollout", "finish")
+        assert refused.returncode != 0 and f"may send plaintext: {old.name} ({old.host})." in refused.stdout, refused
+        upgrade(old)
+        wait_for(lambda: site.run("rollout", "finish").returncode == 0, 30, "the rollout ends", interval=0.2)
 
 
 @pytest.mark.parametrize("fault", [pytest.param("kill", marks=pytest.mark.sanitized), "pause"])
@@ -90,7 +103,7 @@ def test_peers_serve_what_a_host_may_pull_while_all_nodes_are_down(kraken, fault
         {"repositories": ["**"], "to": ["agent:agent0", "agent:agent1"], "may": ["pull"]},
         {"repositories": ["team-a/**"], "to": ["agent:agent2"], "may": ["pull"]},
     ]
-    with Site(kraken, agents=3, node_yaml=ENCRYPTED, agent_yaml=ENCRYPTED) as site, ThreadPoolExecutor() as pool:
+    with Site(kraken, agents=3) as site, ThreadPoolExecutor() as pool:
         site.deployed["node"]["access"].pop("rules")
         site.settings["access"] = {"htpasswd": f"{site.folder}/users", "rules": rules}
         for node in site.nodes:
@@ -120,7 +133,8 @@ def test_peers_serve_what_a_host_may_pull_while_all_nodes_are_down(kraken, fault
 
 def test_revoking_an_agent_ends_its_plaintext_transfer(kraken):
     limits = {"enable": True, "ingress_bits_per_sec": 2_000_000, "egress_bits_per_sec": 10**10}
-    with Site(kraken, nodes=1, agents=1, agent_yaml=f"scheduler: {json.dumps({'conn': {'bandwidth': limits}})}\n") as site:
+    agent_yaml = f"scheduler: {json.dumps({'conn': {'bandwidth': limits}})}\n"
+    with Site(kraken, nodes=1, agents=1, agent_yaml=agent_yaml, settings={"p2p": {"encryption": "off"}}) as site:
         node, agent = site.start().nodes[0], site.agents[0]
         digest = node.push_blob("team-a/app", os.urandom(15 * MB))
         with contextlib.closing(http.client.HTTPConnection(agent.host, 16000, timeout=30)) as connection:

@@ -22,12 +22,13 @@ def test_departed_seeders_do_not_block_a_layer(cluster):
     assert cluster.agents[0].pull_blob(REPOSITORY, digest, timeout=40) == layer
 
 
-@pytest.mark.cluster(agents=1, agent_yaml="p2p: {encryption: 'off'}\n", settings={"p2p": {"encryption": "on"}})
+@pytest.mark.cluster(agents=1, agent_yaml="p2p: {encryption: 'off'}\n")
 def test_an_agent_that_no_peer_accepts_pulls_over_http(cluster):
     agent, layer = cluster.agents[0], random_bytes(9_000_001, 2)
     digest = cluster.nodes[0].push_blob(REPOSITORY, layer)
     assert agent.pull_blob(REPOSITORY, digest, timeout=40) == layer
     wait_for(lambda: agent.metric(FALLBACK) == len(layer), 30, "the fallback is counted")
+    wait_for(lambda: b"remove its `p2p.encryption: off`" in agent.api("GET", "/readiness").body, 30, "the agent says why")
     for node in cluster.nodes:
         node.kill()
     assert agent.pull_blob(REPOSITORY, digest) == layer, "it is cached like any other"

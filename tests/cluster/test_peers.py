@@ -9,6 +9,7 @@ import ssl
 import struct
 import subprocess
 import time
+from pathlib import Path
 
 from tests.harness import SLACK, Cluster, Process, digest_of, infohash_of, random_bytes, request, wait_for
 from tests.harness.access import HASH, basic, push
@@ -77,9 +78,17 @@ class Blob:
         self.content, self.digest, self.repository = content, digest_of(content), repository
         answer = request("GET", node.host, 15003, f"/namespace/{repository.replace('/', '%2F')}/blobs/{self.digest}/metainfo", headers=basic("root"))
         self.metainfo = answer.json()
+        pki = os.path.join(cluster.folder, "pki")
+        self.certified = ssl.create_default_context(cafile=f"{pki}/ca.crt")
+        self.certified.load_cert_chain(f"{pki}/agent1/agent.crt", f"{pki}/agent1/agent.key")
 
-    def first_bytes(self, process: Process, shown: str, peer: bytes = SELF, source: str = "", tls: ssl.SSLContext | None = None) -> bytes:
-        """What this process gives a peer that asks for the first piece and shows that; b"": it closes the connection."""
+    def first_bytes(
+        self, process: Process, shown: str, peer: bytes = SELF, source: str = "", tls: ssl.SSLContext | None = None, is_plain: bool = False
+    ) -> bytes:
+        """What this process gives a peer that asks for the first piece and shows that; b"": it closes the connection.
+
+        By default, the peer has an agent's certificate.
+        """
 
         def field(number: int, body: bytes) -> bytes:
             return varint(number << 3 | 2) + varint(len(body)) + body
@@ -92,7 +101,7 @@ class Blob:
         wanted = b"\x10\x01" + field(4, b"\x20" + varint(min(info["PieceLength"], info["Length"])))
         port = 15001 if process.role == "node" else 16001
         plain = socket.create_connection((process.host, port), 30 * SLACK, (source, 0) if source else None)
-        with tls.wrap_socket(plain, server_hostname=process.host) if tls else plain as connection:
+        with plain if is_plain else (tls or self.certified).wrap_socket(plain, server_hostname=process.host) as connection:
             try:
                 connection.sendall(with_length(hello) + with_length(wanted))
                 for _ in ("its handshake", "the head of the piece"):
@@ -146,6 +155,7 @@ def test_only_who_may_pull_gets_pieces(kraken: str) -> None:
 
         assert wait_for(gives, 60, "the agent gives pieces again") == secret.content[:100]
         assert secret.first_bytes(first, "") == b""
+        assert secret.first_bytes(first, good, is_plain=True) == b""
 
 
 def test_downloads_among_agents_go_on_without_nodes(kraken: str) -> None:
@@ -227,14 +237,20 @@ def test_an_agent_may_go_by_the_repositorys_name(kraken: str) -> None:
 
 
 def test_a_fleet_comes_to_encrypt_its_pieces_host_by_host(kraken: str) -> None:
-    with guarded(kraken) as cluster:
+    off = "p2p: {encryption: off}\n"
+    with guarded(kraken, node_yaml=off) as cluster:
         cluster.start()
         wait_for_word(cluster, "on")
         node, first = cluster.nodes[0], cluster.agents[0]
+        pki = os.path.join(cluster.folder, "pki")
+        blob = Blob(cluster, "team-b/plain", random_bytes(1_000_000, 9))
+        assert first.pull_blob(blob.repository, blob.digest) == blob.content
+        for giver in (node, first):
+            assert blob.first_bytes(giver, capability(f"{pki}/node0", blob.digest), is_plain=True) == blob.content[:100], giver.name
         for step, process in enumerate([*cluster.agents, node]):
             process.stop()
-            with open(process.config, "a", encoding="utf-8") as file:
-                file.write("p2p: {encryption: on}\n")
+            config = Path(process.config)
+            config.write_text(config.read_text().replace(off, "") + ("" if process is node else "p2p: {encryption: on}\n"))
             process.start()
             cluster.wait_ready()
             blob = Blob(cluster, f"team-b/app{step}", random_bytes(40_000_000 if process is node else 9_000_000, step))
@@ -243,13 +259,11 @@ def test_a_fleet_comes_to_encrypt_its_pieces_host_by_host(kraken: str) -> None:
                 assert agent.pull_blob(blob.repository, blob.digest) == blob.content, (process.name, agent.name)
         assert sum(agent.metric("kr_p2p_given_bytes_total") for agent in cluster.agents) > given, "agents give to each other over TLS"
 
-        pki = os.path.join(cluster.folder, "pki")
-        nameless, certified = (ssl.create_default_context(cafile=f"{pki}/ca.crt") for _ in range(2))
-        certified.load_cert_chain(f"{pki}/agent1/agent.crt", f"{pki}/agent1/agent.key")
+        nameless = ssl.create_default_context(cafile=f"{pki}/ca.crt")
         good = capability(f"{pki}/node0", blob.digest)
         for giver in (node, first):
-            assert blob.first_bytes(giver, good, tls=certified) == blob.content[:100], giver.name
-            assert blob.first_bytes(giver, good) == b"", f"{giver.name} gives a piece without TLS"
+            assert blob.first_bytes(giver, good) == blob.content[:100], giver.name
+            assert blob.first_bytes(giver, good, is_plain=True) == b"", f"{giver.name} gives a piece without TLS"
             assert blob.first_bytes(giver, good, tls=nameless) == b"", f"{giver.name} gives a piece to who has no certificate"
-            assert blob.first_bytes(giver, "", tls=certified) == b"", "a certificate is no right to the blob"
+            assert blob.first_bytes(giver, "") == b"", "a certificate is no right to the blob"
         wait_for(lambda: "connected without TLS" in node.log_text(), 30, "the log says why")

@@ -13,7 +13,7 @@ net::Task<Fleet> own_fleet(const StatusDeps& cluster) {
   Fleet fleet;
   for (const AgentSeen& agent : cluster.agents())
     fleet.agents.push_back({agent.name, agent.address, agent.identity, agent.health ? agent.health->policy : "",
-                            agent.port, in_seconds(agent.heard)});
+                            agent.port, in_seconds(agent.heard), agent.health && agent.health->can_encrypt});
   co_return fleet;
 }
 
@@ -39,6 +39,22 @@ Result<std::string> Fleet::check_revocation(const std::string& name) const {
     if (agent.identity == name) hosts.push_back(agent.title());
   if (hosts.size() < 2) return "";
   return fmt::format("these hosts shared the certificate, and are all locked out: {}", fmt::join(hosts, ", "));
+}
+
+Result<> Fleet::check_encryption() const {
+  constexpr std::size_t kNamedMax = 3;
+  if (!unanswered.empty())
+    return fail(Code::kUnavailable, "cannot list the agents of all nodes ({}); try again", fmt::join(unanswered, "; "));
+  std::vector<std::string> plain;
+  for (const FleetAgent& agent : agents)
+    if (!agent.can_encrypt) plain.push_back(agent.title());
+  if (plain.empty()) return {};
+  const std::string more = plain.size() > kNamedMax ? fmt::format(" and {} more", plain.size() - kNamedMax) : "";
+  plain.resize(std::min(plain.size(), kNamedMax));
+  return fail(Code::kConflict,
+              "these agents may send plaintext: {}{}. Upgrade them and remove their `p2p.encryption: off`, or set "
+              "that key on the nodes",
+              fmt::join(plain, ", "), more);
 }
 
 net::Task<Fleet> list_fleet(const StatusDeps& cluster) {

@@ -11,8 +11,11 @@ struct FleetAgent {
   std::string policy{};    // the version of the AgentPolicy that it enforces
   std::uint16_t port = 0;
   double heard_s = 0;
+  bool can_encrypt = false;  // as in AgentHealth
   std::string title() const { return name + " (" + address + ")"; }
-  void fields(this auto& s, auto each) { KR_REQUIRED(name, address, identity, policy, port, heard_s) }
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(name, address, identity, policy, port, heard_s) KR_SPARSE(can_encrypt)
+  }
 };
 
 struct Fleet {
@@ -21,6 +24,8 @@ struct Fleet {
 
   /// kConflict if the host of that name has another name's certificate. Returns a warning if several hosts share it.
   Result<std::string> check_revocation(const std::string& name) const;
+  /// Before peers refuse plaintext. kConflict names the agents that would be left out; kUnavailable the silent nodes.
+  Result<> check_encryption() const;
   void fields(this auto& s, auto each) { KR_REQUIRED(agents) }
 };
 

@@ -3,6 +3,7 @@
 #include "consensus/group/node.h"
 #include "consensus/group/system_state.h"
 #include "src/admin/ask_nodes.h"
+#include "src/admin/cluster/fleet.h"
 #include "src/api/admin.h"
 #include "src/api/binder.h"
 #include "src/metadata/client.h"
@@ -69,15 +70,25 @@ net::Task<std::string> finish_rollout(const StatusDeps& cluster) {
   co_return fmt::format("cluster version {} is active; older binaries can no longer join\n", next);
 }
 
+/// What the nodes wait for comes first, because an older one does not pass on whether its agents encrypt.
+net::Task<std::string> finish_if_agents_encrypt(const StatusDeps& cluster) {
+  const group::Rollout rollout = cluster.groups->membership().rollout;
+  if (rollout.version < rollout.next && rollout.waits_for.empty()) {
+    KR_CO_TRY(const Fleet fleet, co_await list_fleet(cluster));
+    if (auto checked = fleet.check_encryption(); !checked) co_return refusal(std::move(checked));
+  }
+  co_return co_await finish_rollout(cluster);
+}
+
 }  // namespace
 
-void add_ring_routes(http::Router& router, const StatusDeps& cluster) {
+void add_ring_routes(http::Router& router, const StatusDeps& cluster, bool finish_ends_plaintext) {
   const api::Binder serve(router, std::cref(cluster));
   serve(api::kRing.contacts, list_contacts);
   serve(api::kRing.replace, replace);
   serve(api::kRing.replace_here, replace_here);
   serve(api::kRing.adopt, adopt);
-  serve(api::kRing.finish_rollout, finish_rollout);
+  serve(api::kRing.finish_rollout, finish_ends_plaintext ? &finish_if_agents_encrypt : &finish_rollout);
   serve(api::kRing.release, release);
 }
 

@@ -52,11 +52,11 @@ class Issuer:
 
 
 class Site(Production):
-    """The second agent has `agent.access: user`. Peer traffic is encrypted. The test's own address is a trusted proxy."""
+    """The second agent has `agent.access: user`. The test's own address is a trusted proxy."""
 
     def __init__(self, kraken: str, nodes: int = 1, agents: int = 1, **settings: Any) -> None:
         subnet = LockedSubnet()
-        common = {"http": {"trusted_proxies": [client_address(f"{subnet.prefix}.1")], "buffered_bytes": "8MB"}, "p2p": {"encryption": "on"}}
+        common = {"http": {"trusted_proxies": [client_address(f"{subnet.prefix}.1")], "buffered_bytes": "8MB"}}
         agent_yaml = "".join(f"{key}: {json.dumps(value)}\n" for key, value in common.items())
         super().__init__(kraken, nodes=nodes, agents=agents, settings={"raft": {"shards": 4}, **common, **settings}, agent_yaml=agent_yaml, subnet=subnet)
         self.node = self.nodes[0]
