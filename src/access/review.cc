@@ -13,7 +13,7 @@ namespace {
 using nlohmann::json;
 using Who = http::Need::Who;
 
-constexpr std::array kReviewedHeaders{"Authorization", "Host", "Accept", "Origin"};
+constexpr std::array kReviewedHeaders{"Authorization", "Host", "Accept"};
 using NamedNeed = std::pair<Who, std::string_view>;
 constexpr std::array<NamedNeed, 5> kNeeds{{{Who::kAnybody, "none"},
                                            {Who::kLogin, "token"},
@@ -46,22 +46,25 @@ std::string Review::encode() const {
   json headers = json::object();
   for (const char* name : kReviewedHeaders)
     if (head.headers.has(name)) headers[name] = head.headers.first(name);
-  return serialized({{"method", head.method_name},
-                     {"path", head.path},
-                     {"query", head.query_string},
-                     {"address", head.remote_address},
-                     {"headers", std::move(headers)},
-                     {"need", find_need(head.route.need.who, &NamedNeed::first).second},
-                     {"verb", name_of(head.route.need.verb)},
-                     {"repository", head.repository},
-                     {"secure", head.way.is_secure},
-                     {"certificate", certificate},
-                     {"form", form}});
+  json review{{"method", head.method_name},
+              {"path", head.path},
+              {"query", head.query_string},
+              {"address", head.remote_address},
+              {"headers", std::move(headers)},
+              {"need", find_need(head.route.need.who, &NamedNeed::first).second},
+              {"verb", name_of(head.route.need.verb)},
+              {"repository", head.repository},
+              {"secure", head.way.is_secure},
+              {"certificate", certificate},
+              {"form", form}};
+  if (is_local) review["local"] = true;
+  return serialized(review);
 }
 
 Result<Review> Review::decode(std::string_view text) try {
   const json in = json::parse(text);
   Review out{.head = {}, .certificate = in.value("certificate", ""), .form = in.value("form", "")};
+  out.is_local = in.value("local", false);
   out.head.method_name = in.value("method", "");
   out.head.method = http::method_of(out.head.method_name);
   out.head.path = in.value("path", "");

@@ -18,6 +18,7 @@ struct Review {
   http::RequestHead head;        // of which the node gets what affects its decision or its audit log
   std::string certificate = {};  // the client's chain in PEM
   std::string form = {};         // the body of POST /token
+  bool is_local = false;         // from an account of the agent's host, which may pull from public upstreams
 
   std::string encode() const;
   static Result<Review> decode(std::string_view text);

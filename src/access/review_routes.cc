@@ -20,6 +20,13 @@ http::Way way_of(const Review& review, const net::Certificates& certificates) {
   return {.is_secure = true, .is_certified = true, .identity = chain->front().identity};
 }
 
+bool reads_public_upstream(const Review& review, const IsPublic& is_public) {
+  const http::Need& need = review.head.route.need;
+  if (!review.is_local || need.who != http::Need::Who::kRight || need.verb > http::Verb::kPull) return false;
+  const auto repository = Repository::parse(review.head.repository);
+  return repository && is_public(*repository);
+}
+
 net::Task<ReviewResult> evaluate(Review review, std::string agent, Gate& gate, const net::Certificates& certificates) {
   http::RequestHead& head = review.head;
   ReviewResult result;
@@ -37,12 +44,16 @@ net::Task<ReviewResult> evaluate(Review review, std::string agent, Gate& gate, c
   co_return result;
 }
 
-net::Task<void> answer_review(http::Exchange& exchange, Gate& gate, const net::Certificates& certificates) {
+net::Task<void> answer_review(http::Exchange& exchange, Gate& gate, const net::Certificates& certificates,
+                              const IsPublic& is_public) {
   KR_CO_TRY(const std::string body, co_await exchange.read_all(kReviewBytesMax));
   KR_CO_TRY(Review review, Review::decode(body));
   review.head.trace_id = exchange.request().trace_id;
   std::string agent(exchange.request().headers.first(kSubjectHeader));
-  KR_CO_TRY(const ReviewResult result, co_await evaluate(std::move(review), std::move(agent), gate, certificates));
+  ReviewResult result;
+  if (!reads_public_upstream(review, is_public)) {
+    KR_CO_TRY(result, co_await evaluate(std::move(review), std::move(agent), gate, certificates));
+  }
   co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, result.encode());
 }
 
@@ -82,9 +93,10 @@ class TrustRoutes {
 
 }  // namespace
 
-void add_review_routes(http::Router& router, Gate& gate, const net::Certificates& certificates) {
-  router.add(api::kTracker.review,
-             [&gate, &certificates](http::Exchange& exchange) { return answer_review(exchange, gate, certificates); });
+void add_review_routes(http::Router& router, Gate& gate, const net::Certificates& certificates, IsPublic is_public) {
+  router.add(api::kTracker.review, [&gate, &certificates, is_public](http::Exchange& exchange) {
+    return answer_review(exchange, gate, certificates, is_public);
+  });
   const auto trust = std::make_shared<TrustRoutes>(certificates.trust());
   router.add(api::kTracker.trust, std::bind_front(&TrustRoutes::poll, trust));
   router.add(api::kTracker.trust_changes, std::bind_front(&TrustRoutes::changes, trust));

@@ -1,7 +1,7 @@
 kraken_library(kraken_src_agent
   SOURCES
     agent.cc api.cc blobs.cc condition.cc health_watch.cc preheater.cc preload.cc scheduler_config.cc unpack_queue.cc
-    access/client_guard.cc access/joining.cc access/outage_access.cc access/peer_access.cc access/reviewer.cc access/policy.cc access/secret_reviewer.cc access/trust_follower.cc
+    access/client_guard.cc access/cluster_terms.cc access/joining.cc access/local_users.cc access/outage_access.cc access/peer_access.cc access/reviewer.cc access/policy.cc access/secret_reviewer.cc access/trust_follower.cc
     cache/eviction.cc cache/layout.cc cache/room.cc cache/storage.cc cache/windows.cc
     cluster/cluster.cc cluster/cluster_batches.cc cluster/hosts.cc cluster/image_announces.cc cluster/known_nodes.cc cluster/neighbours.cc cluster/node_health.cc cluster/node_requests.cc cluster/seeding.cc
     names/aliases.cc names/manifest_names.cc names/mirrors.cc names/named_blobs.cc names/referrers.cc names/tag_lookup.cc names/tag_memory.cc

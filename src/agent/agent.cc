@@ -8,6 +8,7 @@
 #include "http/client.h"
 #include "http/router.h"
 #include "http/server.h"
+#include "src/agent/access/cluster_terms.h"
 #include "src/agent/access/joining.h"
 #include "src/agent/access/policy.h"
 #include "src/agent/health_watch.h"
@@ -75,6 +76,7 @@ constexpr const char* kReferrersName = "_referrers";
 constexpr const char* kAliasesName = "_sha512";
 constexpr const char* kMirrorsName = "_mirrors";
 constexpr const char* kPeerAccessName = "_access";
+constexpr const char* kTermsName = "_terms";
 constexpr const char* kTrustName = "_trust";
 constexpr const char* kPolicyName = "_policy";
 constexpr const char* kUnverifiedName = "_unverified";
@@ -119,7 +121,7 @@ PeerId peer_id(const config::AgentConfig& config, const net::ToldAddress& told) 
 }
 
 p2p::SchedulerOptions peer_options(const config::AgentConfig& config, net::OwnAddress& own, const p2p::Admission& admission,
-                                   std::shared_ptr<const net::Certificates> certificates, net::Loops& loops, HealthWatch& health) {
+                                   p2p::Encryption encryption, net::Loops& loops, HealthWatch& health) {
   p2p::SchedulerOptions options;
   options.tuning = scheduler_tuning(config.scheduler);
   options.dialled_agent = [&health](const PeerInfo& peer, const Result<>& result) { health.dialled(peer.ip, peer.port, result); };
@@ -132,7 +134,7 @@ p2p::SchedulerOptions peer_options(const config::AgentConfig& config, net::OwnAd
   options.peer_id = peer_id(config, told);
   options.zone = Zone::named(config.agent.zone);
   options.admission = &admission;
-  options.encryption = {.certificates = std::move(certificates), .is_on = config.p2p.encryption == "on"};
+  options.encryption = std::move(encryption);
   return options;
 }
 
@@ -149,8 +151,9 @@ http::ClientLimits within_cluster(std::shared_ptr<const net::Certificates> certi
 
 class Running final : public Agent {
  public:
-  Running(config::AgentConfig config, std::shared_ptr<net::Certificates> certificates, std::unique_ptr<net::OwnAddress> own, net::Loops& loops, net::FilePool& pool, std::unique_ptr<Storage> storage, ClusterHosts hosts)
+  Running(config::AgentConfig config, std::shared_ptr<net::Certificates> certificates, std::unique_ptr<net::OwnAddress> own, net::Loops& loops, net::FilePool& pool, std::unique_ptr<Storage> storage, ClusterHosts hosts, LocalUsers local_users)
       : config_(std::move(config)),
+        local_users_(std::move(local_users)),
         certificates_(std::move(certificates)),
         own_(std::move(own)),
         loops_(loops),
@@ -170,7 +173,7 @@ class Running final : public Agent {
         named_blobs_(cluster_, config_.agent.access == "repository", config_.p2p.grace),
         neighbours_(cluster_, peer_access_, outage_access_, seeding_),
         admission_(certificates_, [this] { return peer_access_.rule(cluster_.heard(), system_clock().monotonic()); }, policy_.blocks()),
-        options_(peer_options(config_, *own_, admission_, certificates_, loops, health_)),
+        options_(peer_options(config_, *own_, admission_, {certificates_, [this] { return terms_.encryption(config_.p2p.encryption); }}, loops, health_)),
         scheduler_(loops.at(loops.size() - 1), pool, options_, *storage_, &neighbours_),
         blobs_(*storage_, scheduler_, cluster_, neighbours_, tags_, named_blobs_, config_.agent.direct_max, loops.at(0).executor()),
         condition_(cluster_, scheduler_, tags_, *storage_, config_.cache_dir(), config_.store.reserve, config_.scheduler.probe_timeout),
@@ -187,9 +190,10 @@ class Running final : public Agent {
     api.preload = [this](QualifiedTag tag, std::string runtime, std::string ns) { return preload(std::move(tag), std::move(runtime), std::move(ns)); };
 
     const auto is_cached = [this](const Digest& digest) { return storage_->cached_bytes(digest).has_value(); };
-    const auto& guard = guard_ = std::make_shared<ClientGuard>(config_.agent, ClientGuard::Deps{cluster_, *certificates_, peer_access_, named_blobs_, aliases_, mirrors_, is_cached});
-    const auto security = http::Security{.certificates = certificates_, .rules = hub::for_hub_clients(guard->rules()), .plain_from = guard->trusted_networks()};
     const auto limits = http::limits_of(config_.http);
+    const auto& guard = guard_ = std::make_shared<ClientGuard>(config_.agent, ClientGuard::Deps{cluster_, *certificates_, peer_access_, terms_, own_names_, local_users_, named_blobs_, aliases_, mirrors_,
+                                                                                                limits.trusted_proxies, is_cached, api.report_soon});
+    const auto security = http::Security{.certificates = certificates_, .rules = hub::for_hub_clients(guard->rules()), .plain_from = guard->trusted_networks(), .finds_accounts = true};
     http::Router routes;
     add_token_route(routes, *guard);
     registry::add_routes(routes, {.store = &store_, .tags = &blobs_, .referrers = &referrers_, .aliases = &aliases_},
@@ -333,6 +337,19 @@ class Running final : public Agent {
     co_return Result<>();
   }
 
+  bool can_encrypt() const { return config_.p2p.encryption != "off" && certificates_->server() != nullptr; }
+
+  /// What the outcome of a heartbeat says about access. Blocks.
+  Result<> learn_access(const Result<std::string>& told) {
+    if (!told && (told.error().code == Code::kDenied || told.error().code == Code::kInvalidArgument)) return terms_.note_refusal();
+    // Uber Kraken's trackers have neither this route nor authentication.
+    if (!told && (told.error().code != Code::kNotFound || peer_access_.has_rights())) return {};
+    const std::string response = told.value_or("{}");
+    const auto terms = terms_.learn(response);
+    KR_CHECK(peer_access_.learn(response));
+    return terms;
+  }
+
   net::Task<void> presence_loop() {
     constexpr Backoff kRetry{1s, kPresence};
     std::uint32_t failures = 0;  // while the cluster is not there yet
@@ -354,6 +371,7 @@ class Running final : public Agent {
       health.zone = config_.agent.zone;
       health.peer_port = config_.agent.peer_port;
       health.cache_bytes = storage_->cached_total();
+      health.can_encrypt = can_encrypt();
       const auto told = co_await cluster_.tell(presence(address, seen.problem(), false, health), std::hash<std::string>{}(address));
       if (!told && told.error().code == Code::kCancelled) co_return std::unexpected(told.error());
       condition_.note_heartbeat(told ? nullptr : &told.error());
@@ -361,8 +379,13 @@ class Running final : public Agent {
         const auto is_new = co_await pool_.run([this, &told] { return policy_.learn(*told); });
         if (!is_new) log::warn("agent.policy_not_stored", "error=\"{}\"", is_new.error().detail);
         if (is_new.value_or(false)) health_.report_soon();  // to confirm it
-        auto learn = [this, &told] { return peer_access_.learn(*told); };
-        if (const auto learned = co_await pool_.run(learn); !learned) log::warn("agent.peer_access_unknown", "error=\"{}\"", learned.error().to_string());
+      }
+      const auto access_learned = co_await pool_.run([this, &told] { return learn_access(told); });
+      if (!access_learned) log::warn("agent.peer_access_unknown", "error=\"{}\"", access_learned.error().to_string());
+      const bool is_left_out = told && !can_encrypt() && terms_.encryption("auto") == p2p::Encryption::Mode::kRequired;
+      if (told && condition_.note_left_out(is_left_out)) {
+        if (is_left_out) log::warn("agent.plaintext_refused", "what=\"the cluster's peers require TLS; remove `p2p.encryption: off`, or enroll this agent\"");
+        health_.report_soon();
       }
       if (told && known_nodes_) {
         auto learn = [this, &told] { return known_nodes_->learn(*told); };
@@ -388,6 +411,7 @@ class Running final : public Agent {
   }
 
   config::AgentConfig config_;
+  const LocalUsers local_users_;
   std::shared_ptr<net::Certificates> certificates_;
   std::unique_ptr<net::OwnAddress> own_;
   net::Loops& loops_;
@@ -404,6 +428,8 @@ class Running final : public Agent {
   RunningPulls running_pulls_;
   HealthWatch health_;
   PeerAccess peer_access_;
+  http::OwnNames own_names_{*certificates_, {config_.agent.host, config_.agent.peer_host, config_.agent.label}};
+  ClusterTerms terms_{std::filesystem::path(config_.cache_dir()) / kTermsName, peer_access_, own_names_};
   Policy policy_{std::filesystem::path(config_.cache_dir()) / kPolicyName, cluster_};
   TrustFollower trust_follower_;
   Seeding seeding_;
@@ -431,13 +457,14 @@ class Running final : public Agent {
 }  // namespace
 
 Result<std::unique_ptr<Agent>> Agent::open(config::AgentConfig config, ClusterHosts hosts, net::Loops& loops, net::FilePool& pool) {
+  KR_TRY(auto local_users, LocalUsers::find(config.agent.local_users));
   StorageOptions options{config.download_dir(), config.cache_dir(), config.store.reserve, config.store.cache_cleanup.ttl,
                          config.store.download_cleanup.ttl, config.store.size};
   KR_TRY(auto storage, Storage::open(std::move(options), pool));
   KR_TRY(auto certificates, net::Certificates::open(config.tls, "agent"));
   auto own = std::make_unique<net::OwnAddress>(address_options(config));
   KR_CHECK(net::block_on(loops.at(0).executor(), own->look()));
-  return std::make_unique<Running>(std::move(config), std::move(certificates), std::move(own), loops, pool, std::move(storage), std::move(hosts));
+  return std::make_unique<Running>(std::move(config), std::move(certificates), std::move(own), loops, pool, std::move(storage), std::move(hosts), std::move(local_users));
 }
 
 Result<std::unique_ptr<Agent>> Agent::open(config::AgentConfig config, net::Loops& loops, net::FilePool& pool) {

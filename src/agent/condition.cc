@@ -62,6 +62,10 @@ net::Task<Condition::Seen> Condition::look(bool is_cluster_ready) {
         cache_);
   else if (certificates_)
     seen.lacks = certificates_->problem();
+  if (seen.lacks.empty() && is_left_out_)
+    seen.lacks =
+        "the cluster's peers refuse plaintext, so this agent downloads from the nodes alone; remove its "
+        "`p2p.encryption: off`, and enroll it if it has no certificate";
   if (seen.lacks.empty()) seen.lacks = tags_.problem();
   vitals::measure_ready(seen.not_ready.empty());
   vitals::measure(cache);

@@ -1,6 +1,7 @@
 #pragma once
 // How this agent is, in the words that /readiness, `kraken status` and the metrics give. Threads: any loop.
 
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -43,6 +44,8 @@ class Condition {
   net::Task<Seen> look(bool is_cluster_ready = false);
   /// `error` is null if a node has accepted it.
   void note_heartbeat(const Error* error);
+  /// Whether the nodes require TLS between peers, and this agent cannot use it. Returns whether that is news.
+  bool note_left_out(bool is_left_out) { return is_left_out_.exchange(is_left_out) != is_left_out; }
   /// The gauges of what takes no time to find out.
   void measure() const { vitals::measure(disk()); }
 
@@ -57,6 +60,7 @@ class Condition {
   const DiskAmount reserve_;
   const Duration probe_timeout_;
   std::shared_ptr<const net::Certificates> certificates_;
+  std::atomic<bool> is_left_out_{false};
   std::mutex mutex_;
   Result<> accepted_;  // whether the nodes accept this agent; guarded by mutex_
 };

@@ -87,7 +87,10 @@ void examine(Remote& remote, const config::AgentConfig& config, const std::files
     findings.bad("store.download_dir", fmt::format("{} is on a different file system than {}; put both on the same "
                                                    "one, because finished downloads are moved by rename",
                                                    config.download_dir(), config.cache_dir()));
-  const std::string metrics = running ? agent_metrics(remote, config).value_or("") : "";
+  const Result<std::string> scraped = running ? agent_metrics(remote, config) : Result<std::string>();
+  if (!scraped && scraped.error().code == Code::kDenied)
+    findings.skipped("agent", "this user cannot read the agent's metrics: " + scraped.error().detail);
+  const std::string metrics = scraped.value_or("");
   check_process(metrics, findings);
   check_certificates(config.tls, "agent", findings);
   const net::OwnAddressOptions addresses = agent::address_options(config);

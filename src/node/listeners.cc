@@ -1,5 +1,6 @@
 // The handlers of a node's routes, and its rules. Each route's declaration (src/api) says which ports have it.
 
+#include "http/browsers.h"
 #include "http/errors.h"
 #include "http/router.h"
 #include "src/access/join_routes.h"
@@ -21,6 +22,7 @@
 #include "src/admin/spoken_error.h"
 #include "src/admin/health/status.h"
 #include "src/admin/content/tasks.h"
+#include "src/api/admin.h"
 #include "src/api/health.h"
 #include "src/api/table.h"
 #include "src/api/uber.h"
@@ -55,6 +57,12 @@ Result<> readiness(const Health& health) {
   return std::unexpected(Error{Code::kUnavailable, std::move(waits_for)});
 }
 
+/// The registry's banner, which links to the console, shares its path with `root`.
+bool is_console_page(const http::Route& route) {
+  const auto& pages = api::kConsole;
+  return std::ranges::count(std::array{pages.index.path, pages.directory.path, pages.file.path, pages.root.path, pages.swarm.path}, route.path) > 0;
+}
+
 net::Task<http::Refusal> refuse_other_cluster(http::Operation&) { co_return http::Answer{421, {}, "this node belongs to another cluster\n"}; }
 
 net::Task<http::Refusal> refuse_as_removed(http::Operation&) {
@@ -85,6 +93,8 @@ http::Rules Servers::rules(http::Ports ports) {
                              teams::quota_rule(teams.quotas),
                              teams::push_counter(teams.activity),
                              registry::alias_rule(*registry_aliases_)});
+  const auto has_no_logins = [this](const http::Operation&) { return runtime_.gate == nullptr; };
+  rules.insert(rules.begin(), http::browser_rule({names_, http_limits_.trusted_proxies, has_no_logins, is_console_page}));
   return rules;
 }
 
@@ -99,7 +109,7 @@ void Servers::add_admin_routes(http::Router& router) {
     const std::string why = health_.not_serving();
     return exchange.reply(why.empty() ? 200 : 503, {{"Content-Type", "text/plain; charset=utf-8"}}, (why.empty() ? "OK" : why) + "\n");
   });
-  admin::add_ring_routes(router, status_);
+  admin::add_ring_routes(router, status_, swarm_.encrypts_after_rollout());
   admin::add_repair_routes(router, {.repair = jobs_.repair.get(), .scrubber = jobs_.scrubber.get(), .cluster = &status_, .shards = metadata_.shards.count(), .runner = jobs_.runner.get()});
   console::add_routes(router, {.status = status_,
                                .images = {metadata_.client.get(), storage_.content.get(), registry_referrers_.get()},
@@ -184,7 +194,8 @@ void Servers::add_role_routes(http::Router& router) {
   add_install_routes(router, *storage_.content, [this] { return installer(); });
   access::add_join_routes(router, *joining_, runtime_.gate != nullptr);
   if (runtime_.gate) access::add_token_route(router, *runtime_.gate);
-  if (runtime_.gate) access::add_review_routes(router, *runtime_.gate, *runtime_.certificates);
+  const auto is_public = [this](const Repository& repository) { return external_.backends && external_.backends->is_public(repository); };
+  if (runtime_.gate) access::add_review_routes(router, *runtime_.gate, *runtime_.certificates, is_public);
   tracker::add_agents_route(router, swarm_.agents, [this](const http::RequestHead& head) {
     if (head.certificate) joining_->observe(*head.certificate);
     tracker::ClusterInfo info;
@@ -196,11 +207,23 @@ void Servers::add_role_routes(http::Router& router) {
     const auto ring = membership_.ring().get();
     for (const auto& member : ring->members()) info.nodes.push_back(membership_.ring().host_of(member.label).value_or(member.host));
     if (runtime_.gate) info.peer_access = runtime_.checks_peers ? "on" : "off";
+    info.is_open = config_.access.open;
+    info.names = names_.listed();
+    info.peer_encryption = p2p::Encryption::name_of(swarm_.encryption());
     return info;
   });
 }
 
+void Servers::list_names(const config::NodeConfig& config) {
+  std::vector<std::string> names = config.registry.names;
+  names.insert(names.end(), config.cluster.hosts.begin(), config.cluster.hosts.end());
+  names.push_back(config.cluster.dns);
+  for (const config::Member& member : config::members(config).value_or(membership_.hashstate())) names.push_back(member.host);
+  names_.set_listed(names);
+}
+
 void Servers::make_servers() {
+  list_names(config_);
   http::Router router;
   add_role_routes(router);
   add_admin_routes(router);

@@ -1,6 +1,6 @@
 #pragma once
-// An agent's rules. In a cluster with access control, local clients act with the agent's permissions and all
-// others with their own. In any other cluster it admits everything. Threads: any loop.
+// An agent's rules. In a cluster with access control, trusted clients act with the agent's permissions and all others
+// with their own. In an open cluster it admits everybody, and in any other only its host. Threads: any loop.
 
 #include <functional>
 
@@ -8,6 +8,8 @@
 #include "config/host_list.h"
 #include "http/router.h"
 #include "http/rules.h"
+#include "src/agent/access/cluster_terms.h"
+#include "src/agent/access/local_users.h"
 #include "src/agent/access/peer_access.h"
 #include "src/agent/access/reviewer.h"
 #include "src/agent/access/secret_reviewer.h"
@@ -23,10 +25,15 @@ class ClientGuard {
     Cluster& cluster;
     const net::Certificates& certificates;
     const PeerAccess& peer_access;
+    const ClusterTerms& terms;
+    const http::OwnNames& own_names;
+    const LocalUsers& local_users;
     NamedBlobs& names;
     registry::Aliases& aliases;
     registry::Mirrors& mirrors;
+    config::HostList trusted_proxies;
     std::function<bool(const Digest&)> is_cached;
+    std::function<void()> report_soon;  // sends a heartbeat
   };
 
   ClientGuard(const config::AgentConfig::Agent& config, Deps deps);
@@ -38,14 +45,24 @@ class ClientGuard {
   const config::HostList& trusted_networks() const { return trusted_networks_; }
 
  private:
+  enum class Client : std::uint8_t {
+    kTrusted,       // one of LocalUsers, or in agent.trusted_networks
+    kOtherAccount,  // of this host
+    kRemote,
+  };
+
   bool is_on() const;
-  bool is_local(const http::Operation& operation) const;
+  Client client_of(const http::Operation& operation) const;
+  bool goes_by_address(const http::Operation& operation) const;
+  bool is_shut_out(const http::Operation& operation) const;
   bool is_own(const http::Operation& operation) const;
   bool is_exempt(const http::Operation& operation) const;
   /// Applies while access control is on, except to public routes.
   http::Rule rule(std::function<bool(const http::Operation&)> applies,
                   net::Task<http::Refusal> (ClientGuard::*decide)(http::Operation&));
   net::Task<http::Refusal> await_heartbeat(http::Operation& operation);
+  net::Task<http::Refusal> await_terms(http::Operation& operation);
+  net::Task<http::Refusal> shut_out(http::Operation& operation);
   net::Task<http::Refusal> refuse_credentials(http::Operation& operation);
   net::Task<http::Refusal> hide_names(http::Operation& operation);
   net::Task<http::Refusal> check_pull_secret(http::Operation& operation);
@@ -57,6 +74,7 @@ class ClientGuard {
   const Deps deps_;
   const bool authenticates_local_;  // agent.access: user
   const config::HostList trusted_networks_;
+  const config::HostList trusted_accounts_;  // those of them that also cover this host's accounts
   Reviewer reviewer_;
   SecretReviewer secrets_{deps_.cluster};
   const MonotonicTime started_ = system_clock().monotonic();

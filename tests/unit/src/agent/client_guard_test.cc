@@ -1,5 +1,7 @@
 #include "src/agent/access/client_guard.h"
 
+#include <unistd.h>
+
 #include "src/api/uber.h"
 #include "src/base/json_fields.h"
 #include "tests/unit/http/decide.h"
@@ -12,6 +14,8 @@ namespace {
 using api::kAgentApi;
 using api::kRegistry;
 
+constexpr std::uint32_t kListedAccount = 70001, kUnlistedAccount = 70002;
+
 /// alice may pull team-a, the pull secret "red" opens the upstream's repositories, and all of them have one blob.
 class ClientGuardTest : public ::testing::Test, registry::Aliases, registry::Mirrors {
  protected:
@@ -22,14 +26,48 @@ class ClientGuardTest : public ::testing::Test, registry::Aliases, registry::Mir
       *role = std::make_unique<Hosts>(std::vector<net::HostPort>{{"127.0.0.1", node_.port()}});
     cluster_.emplace(client_, std::move(hosts), loops_.at(0).executor());
     cluster_->set_checks_pull_secrets(true);
-    EXPECT_TRUE(peer_access_.learn(R"({"p2p":{"access":"on"}})"));
+    hear(R"({"names":["registry.example"],"p2p":{"access":"on"}})");
     names_.emplace(*cluster_, false, 1h);
-    guard_.emplace(config::AgentConfig::Agent(), ClientGuard::Deps{*cluster_, *certificates_, peer_access_, *names_,
-                                                                   *this, *this, [](const Digest&) { return true; }});
+    configure({});
   }
   ~ClientGuardTest() override {
     cluster_->stop();
     node_.stop(0ms);
+  }
+
+  void hear(const char* response) {
+    EXPECT_TRUE(terms_.learn(response));
+    EXPECT_TRUE(peer_access_.learn(response));
+  }
+
+  void configure(std::vector<std::string> trusted_networks, bool has_certificate = true) {
+    config::AgentConfig::Agent settings;
+    settings.trusted_networks = std::move(trusted_networks);
+    guard_.emplace(settings, ClientGuard::Deps{*cluster_,
+                                               has_certificate ? *certificates_ : *no_certificates_,
+                                               peer_access_,
+                                               terms_,
+                                               own_names_,
+                                               users_,
+                                               *names_,
+                                               *this,
+                                               *this,
+                                               {},
+                                               [](const Digest&) { return true; },
+                                               [] {}});
+  }
+
+  /// As the server completes a request from that account of this host.
+  static http::RequestHead by(std::optional<std::uint32_t> account, http::RequestHead head,
+                              const char* host = "localhost:16000") {
+    head.way.is_from_this_host = true;
+    head.way.account = account;
+    head.headers.set("Host", host);
+    return head;
+  }
+
+  http::RequestHead layer_of(const char* repository) const {
+    return kraken::test::request_to(kRegistry.get_blob, {repository, blob_.digest.str()});
   }
 
   net::Task<Digest> find(DigestName /*name*/) override { co_return blob_.digest; }
@@ -43,7 +81,9 @@ class ClientGuardTest : public ::testing::Test, registry::Aliases, registry::Mir
     KR_CO_TRY(const std::string body, co_await exchange.read_all(10'000));
     KR_CO_TRY(const auto asked, access::Review::decode(body));
     access::ReviewResult result;
-    if (asked.head.headers.first("Authorization") != "alice") {
+    if (asked.is_local && asked.head.repository.starts_with("mirror/"))
+      co_return co_await exchange.reply(200, {}, result.encode());
+    if (!asked.head.headers.first("Authorization").ends_with("alice")) {
       result.response.emplace().status = 401;
     } else if (!asked.head.repository.starts_with("team-a/")) {
       result.response.emplace().status = 403;
@@ -73,7 +113,8 @@ class ClientGuardTest : public ::testing::Test, registry::Aliases, registry::Mir
   }
 
   int status(http::RequestHead head, const char* address, const char* authorization, bool is_secure = true) {
-    head.remote_address = address;
+    head.remote_address = head.way.peer = address;
+    if (!head.way.is_from_this_host && head.remote_address == "127.0.0.1") head = by(0U, std::move(head));
     head.way.is_secure = is_secure;
     if (*authorization != 0) head.headers.set("Authorization", authorization);
     return kraken::test::decide(loops_.at(0).executor(), guard_->rules(), head);
@@ -88,6 +129,10 @@ class ClientGuardTest : public ::testing::Test, registry::Aliases, registry::Mir
   http::Client client_{pool_};
   http::Server node_{loops_, pool_, node_routes(), {}, nullptr, "node"};
   PeerAccess peer_access_{folder_.path() / "access", 1h};
+  const std::shared_ptr<const net::Certificates> no_certificates_ = net::Certificates::open({}, "agent").value();
+  http::OwnNames own_names_{*certificates_};
+  ClusterTerms terms_{folder_.path() / "terms", peer_access_, own_names_};
+  const LocalUsers users_ = LocalUsers::find({"root", "70001"}).value();
   std::optional<Cluster> cluster_;
   std::optional<NamedBlobs> names_;
   std::optional<ClientGuard> guard_;
@@ -140,6 +185,65 @@ TEST_F(ClientGuardTest, TheRoutesActionSaysWhatAPullSecretIsCheckedAgainst) {
               200);
     EXPECT_EQ(object_, kind + digest);
   }
+}
+
+TEST_F(ClientGuardTest, OnlySomeAccountsOfTheHostActAsTheAgent) {
+  const auto configuring = kraken::test::request_to(kAgentApi.configure, {});
+  for (const char* address : {"127.0.0.1", "::1"}) {
+    for (const auto& head : {layer_of("team-a/x"), configuring, kraken::test::request_to(api::kProbes.metrics, {})}) {
+      for (const std::uint32_t account : {0U, ::geteuid(), kListedAccount})
+        EXPECT_EQ(status(by(account, head), address, ""), 200) << account;
+      EXPECT_EQ(status(by(kUnlistedAccount, head), address, ""), 401);
+      EXPECT_EQ(status(by(std::nullopt, head), address, ""), 401);
+    }
+    EXPECT_EQ(status(by(kUnlistedAccount, layer_of("team-a/x")), address, "alice", false), 200);
+    EXPECT_EQ(status(by(kUnlistedAccount, layer_of("mirror/x")), address, ""), 200);
+  }
+  EXPECT_EQ(status(layer_of("mirror/x"), "192.0.2.1", ""), 401);
+  EXPECT_FALSE(LocalUsers::find({"no such account"}));
+}
+
+TEST_F(ClientGuardTest, ATrustedNetworkCoversTheHostsAccountsOnlyIfItNamesThem) {
+  const auto pull = by(kUnlistedAccount, layer_of("team-a/x"));
+  configure({"0.0.0.0/0"});
+  EXPECT_EQ(status(layer_of("team-a/x"), "10.244.0.9", ""), 200);
+  EXPECT_EQ(status(pull, "127.0.0.1", ""), 401);
+  EXPECT_EQ(status(pull, "10.244.0.1", ""), 401);
+  EXPECT_EQ(status(by(0U, layer_of("team-a/x")), "10.244.0.1", ""), 200);
+  configure({"127.0.0.0/8", "10.244.0.1"});
+  EXPECT_EQ(status(pull, "127.0.0.1", ""), 200);
+  EXPECT_EQ(status(pull, "10.244.0.1", ""), 200);
+}
+
+TEST_F(ClientGuardTest, UnderAForeignNameOnlyVerifiedCredentialsCount) {
+  const auto page = by(0U, layer_of("team-a/x"), "page.example:16000");
+  EXPECT_EQ(status(by(0U, layer_of("team-a/x"), "registry.example:16000"), "127.0.0.1", ""), 200);
+  EXPECT_EQ(status(page, "127.0.0.1", ""), 403);
+  EXPECT_EQ(status(page, "127.0.0.1", "junk"), 403);
+  EXPECT_EQ(status(page, "127.0.0.1", "Basic junk"), 401);
+  EXPECT_EQ(status(page, "127.0.0.1", "Basic alice"), 200);
+  EXPECT_EQ(status(by(kUnlistedAccount, layer_of("mirror/x"), "page.example"), "127.0.0.1", "Basic junk"), 401);
+  hear(R"({"open":true})");
+  EXPECT_EQ(status(page, "127.0.0.1", "Basic alice"), 403) << "nobody verifies them";
+}
+
+TEST_F(ClientGuardTest, WithoutACertificateOtherHostsAreServedOnlyInAnOpenCluster) {
+  configure({"10.244.0.0/16"}, false);
+  const auto pull = layer_of("team-a/x");
+  const auto configuring = by(kUnlistedAccount, kraken::test::request_to(kAgentApi.configure, {}));
+  EXPECT_EQ(status(pull, "192.0.2.1", "alice"), 403);
+  hear(R"({"open":true})");
+  EXPECT_EQ(status(pull, "192.0.2.1", ""), 200);
+  EXPECT_EQ(status(configuring, "127.0.0.1", ""), 200);
+  hear(R"({"open":false})");
+  EXPECT_EQ(status(pull, "192.0.2.1", ""), 403);
+  EXPECT_EQ(status(pull, "10.244.0.9", ""), 200);
+  EXPECT_EQ(status(configuring, "127.0.0.1", ""), 200);
+  EXPECT_EQ(status(kraken::test::request_to(api::kProbes.agent_health, {}), "192.0.2.1", ""), 200);
+  hear(R"({"open":true})");
+  ASSERT_TRUE(terms_.note_refusal());
+  EXPECT_EQ(status(pull, "192.0.2.1", ""), 403);
+  EXPECT_EQ(status(configuring, "127.0.0.1", ""), 403);
 }
 
 }  // namespace
