@@ -9,7 +9,9 @@
 #include <thread>
 
 #include "config/values.h"
+#include "src/backup/location.h"
 #include "src/backup/store.h"
+#include "src/base/private_folder.h"
 #include "src/base/rng.h"
 
 namespace kraken::backup {
@@ -158,6 +160,16 @@ class DirectoryStore final : public Store {
       std::error_code error;
       fs::remove_all(path, error);
       return error ? fail_errno(error.value(), "remove " + path.string()) : Result<>();
+    });
+  }
+
+  /// The root is often a mount point that others use too. On a share with fixed modes, the mount's options decide.
+  net::Task<> make_private() override {
+    return run([root = root_]() -> Result<> {
+      for (const fs::path prefix : {kSetsPrefix, kBlobsPrefix})
+        if (const fs::path top = root / *prefix.begin(); ::access(top.c_str(), F_OK) == 0)
+          std::ignore = file::make_private_folder(top);
+      return {};
     });
   }
 

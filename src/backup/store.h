@@ -26,6 +26,8 @@ class Store {
   virtual net::Task<> put(std::string key, std::string value) = 0;
   /// An object, or everything below a key that ends in a slash. Absence is no error.
   virtual net::Task<> remove(std::string key) = 0;
+  /// Takes other accounts' access to what is below the root away again, as after a copy. A bucket has its own policy.
+  virtual net::Task<> make_private() { co_return Result<>(); }
   /// Makes all changes so far durable.
   virtual net::Task<> flush() = 0;
 };

@@ -90,7 +90,7 @@ Result<> BlobDirectory::make_directory(const fs::path& path) const {
   KR_CHECK(make_directory(path.parent_path()));
   const fs::path temporary = (lock_ ? root_ : path.parent_path()) / blob::kRepairTemporary;
   std::remove(temporary.c_str());
-  KR_CHECK(check_call(::mkdir(temporary.c_str(), 0755), "create", path));
+  KR_CHECK(check_call(::mkdir(temporary.c_str(), path == root_ ? 0700 : 0755), "create", path));
   KR_TRY(const UniqueFd fd, file::open(temporary, O_RDONLY | O_DIRECTORY | O_NOFOLLOW));
   return publish(fd.get(), temporary, path);
 }

@@ -14,6 +14,7 @@
 #include "src/base/hex.h"
 #include "src/base/integrity.h"
 #include "src/base/log.h"
+#include "src/base/private_folder.h"
 #include "src/base/rng.h"
 #include "storage/blob/layout.h"
 #include "storage/blob/syncer.h"
@@ -73,8 +74,8 @@ Result<std::unique_ptr<Store>> Store::open(Options options) {
   KR_ASSERT(options.window_bytes > 0 && options.windows_max > 0 && options.flush_bytes > 0);
   std::unique_ptr<Store> store(new Store(std::move(options)));
   const Options& o = store->options_;
-  KR_CHECK(file::make_folders(o.path));
-  KR_CHECK(file::make_folders(o.uploads_path));
+  KR_CHECK(file::make_private_folder(o.path));
+  KR_CHECK(file::make_private_folder(o.uploads_path));
   struct stat blobs {};
   struct stat uploads {};
   if (::stat(o.path.c_str(), &blobs) != 0) return fail_errno(errno, fmt::format("stat {}", o.path.string()));

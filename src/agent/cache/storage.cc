@@ -12,6 +12,7 @@
 #include "src/agent/cache/storage_impl.h"
 #include "src/base/integrity.h"
 #include "src/base/log.h"
+#include "src/base/private_folder.h"
 
 namespace kraken::agent {
 
@@ -119,8 +120,8 @@ class StoredTorrent final : public p2p::Torrent {
 }  // namespace
 
 Result<> Storage::Impl::load() {
-  KR_CHECK(file::make_folders(options.download_dir));
-  KR_CHECK(file::make_folders(options.cache_dir));
+  KR_CHECK(file::make_private_folder(options.download_dir));
+  KR_CHECK(file::make_private_folder(options.cache_dir));
   const StopMark mark = take_stop_mark(options.cache_dir);
   const auto trusted = [&](const Digest& digest) { return mark.clean && !mark.doubted.contains(digest); };
   walk(options.cache_dir, [&](const fs::path& folder, const Digest& digest) {
@@ -148,7 +149,7 @@ Result<> Storage::Impl::restore_directories() {
   std::scoped_lock on_disk(disk);
   for (const fs::path* directory : {&options.cache_dir, &options.download_dir}) {
     if (std::error_code ec; fs::exists(*directory, ec) || ec) continue;
-    KR_CHECK(file::make_folders(*directory));
+    KR_CHECK(file::make_private_folder(*directory));
     log::warn("agent.cache_removed", "path={} what=\"created the directory again\"", directory->string());
     std::scoped_lock lock(mutex);
     directory == &options.cache_dir ? cached.clear() : parts.clear();

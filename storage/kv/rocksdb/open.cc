@@ -1,7 +1,6 @@
 #include "storage/kv/rocksdb/open.h"
 
 #include <sys/resource.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <vector>
@@ -18,6 +17,7 @@
 #include "src/base/fatal.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
+#include "src/base/private_folder.h"
 #include "storage/kv/rocksdb/damage.h"
 #include "storage/kv/rocksdb/failed_exits.h"
 #include "storage/kv/rocksdb/insert_hints.h"
@@ -319,12 +319,6 @@ rocksdb::DBOptions database_options(const RocksOptions& wanted) {
   return options;
 }
 
-Result<> make_private_folder(const std::filesystem::path& folder) {
-  KR_CHECK(file::make_folders(folder));
-  if (::chmod(folder.c_str(), 0700) != 0) return fail_errno(errno, fmt::format("chmod {}", folder.string()));
-  return {};
-}
-
 /// The logs, MANIFEST and CURRENT, before RocksDB touches them; what the last crash left behind the last record is cut off.
 Result<> prepare_logs(const std::filesystem::path& folder, bool read_only) {
   KR_TRY(const std::vector<LogTail> tails, check_wals(folder));
@@ -407,7 +401,7 @@ Result<std::shared_ptr<Database>> open_database(const std::filesystem::path& fol
 Result<std::unique_ptr<Store>> open_rocksdb(const std::filesystem::path& folder, const RocksOptions& options) {
   std::unique_ptr<FailedExits> failed_exits;
   if (!options.read_only) {
-    KR_CHECK(rocks::make_private_folder(folder));
+    KR_CHECK(file::make_private_folder(folder));
     KR_CHECK(check_failed_exits(folder));
   }
   if (options.check_wal) KR_CHECK(rocks::prepare_logs(folder, options.read_only));
