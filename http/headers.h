@@ -65,6 +65,9 @@ struct Way {
   bool is_certified = false;      // from one who showed a certificate that is good
   std::string identity = {};      // what that one says, "kraken://<cluster>/<role>/<label>"
   bool by_trusted_proxy = false;  // which reported Operation::remote_address
+  // Only with Security::finds_accounts:
+  bool is_from_this_host = false;                       // `peer` is one of its addresses
+  std::optional<std::uint32_t> account = std::nullopt;  // the user ID that owns the other end; none: unknown
 };
 
 /// The caller.
@@ -97,6 +100,8 @@ struct Operation {
   bool has_push_token = false;   // its token was requested for pushing to the repository
   std::function<bool(Verb, std::string_view repository)> permits = nullptr;  // null: the caller is not restricted
   std::shared_ptr<AuditEntry> audit = nullptr;                               // null: the request is not logged
+  /// Whether shared caches must not store the response. Asked after all rules, which may rename the repository.
+  std::function<bool(const Operation&)> is_private = nullptr;  // null: anyone may read it
 
   bool is_read() const { return method == Method::kGet || method == Method::kHead; }
 

@@ -42,6 +42,7 @@ class Failover final : public Source {
   Result<> select(http::Range range) override;
   net::Task<> expect(std::vector<http::Range> ranges) override;
   net::Task<> verify() override;
+  bool is_verified() const override { return is_open_ && current_->is_verified(); }
   net::Task<bool> is_slow() override;
 
  private:

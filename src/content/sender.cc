@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "http/caching.h"
+
 namespace kraken::content {
 
 Sender::Sender(http::Exchange& exchange, Source& source)
@@ -24,6 +26,8 @@ net::Task<> Sender::prepare() {
 }
 
 net::Task<> Sender::reply(int status, http::Headers headers) {
+  // A whole blob that is wrong gets no proper end, so no cache keeps it.
+  if (status == 206 && !source_.is_verified()) http::mark_unverified(headers);
   KR_CO_CHECK(co_await exchange_.start(status, std::move(headers), unsent_.bytes + source_.rest().length));
   KR_CO_CHECK(co_await write());
   co_return co_await exchange_.finish();

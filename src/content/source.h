@@ -44,6 +44,8 @@ class Source {
   /// For clients that verify nothing: waits until `next` can only return bytes that match the digest. kPending: open
   /// the blob again.
   virtual net::Task<> verify() { co_return Result<>(); }
+  /// False while the blob is still arriving, so that a part of it may not match the digest. Does not wait.
+  virtual bool is_verified() const { return true; }
   /// Whether the first bytes are on their way but will take a while, so that a response's headers should go ahead.
   virtual net::Task<bool> is_slow() { co_return false; }
 
@@ -74,6 +76,7 @@ class Wrapper : public Source {
   }
   net::Task<> expect(std::vector<http::Range> ranges) override { return inner_->expect(std::move(ranges)); }
   net::Task<> verify() override { return inner_->verify(); }
+  bool is_verified() const override { return inner_->is_verified(); }
   net::Task<bool> is_slow() override { return inner_->is_slow(); }
 
  protected:

@@ -1,5 +1,6 @@
 #include "src/hub/downloads.h"
 
+#include "http/caching.h"
 #include "src/base/log.h"
 #include "src/content/sender.h"
 #include "src/hub/responses.h"
@@ -35,6 +36,7 @@ class FileResponse {
         range_(range.value_or(http::Range{0, source_.file.bytes})) {}
 
   net::Task<> send() {
+    if (may_peek()) http::mark_unverified(headers_);  // they may go out before the bytes are known
     KR_CO_CHECK(co_await keep_client_waiting(with_retries(&FileResponse::prepare)));
     KR_CO_CHECK(co_await exchange_.start(status_, headers_, range_.length));
     if (excerpt_) {
@@ -80,10 +82,14 @@ class FileResponse {
     }
   }
 
+  /// A range without an end resumes a download.
+  bool may_peek() const {
+    return source_.peek && is_header_or_footer(range_, source_.file.bytes) &&
+           !exchange_.request().headers.first("Range").ends_with('-');
+  }
+
   net::Task<> prepare() {
-    // A range without an end resumes a download.
-    if (source_.peek && is_header_or_footer(range_, source_.file.bytes) &&
-        !exchange_.request().headers.first("Range").ends_with('-')) {
+    if (may_peek()) {
       if (auto excerpt = co_await source_.peek(range_)) {
         if (excerpt->is_verified) KR_CO_CHECK(co_await admit());
         if (excerpt->is_verified || co_await record(excerpt->bytes)) {
@@ -140,7 +146,7 @@ class FileResponse {
   }
 
   http::Exchange& exchange_;
-  const http::Headers headers_;
+  http::Headers headers_;
   const FileSource source_;
   const int status_;
   const http::Range range_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "http/caching.h"
 #include "http/errors.h"
 #include "http/url.h"
 #include "src/api/binder.h"
@@ -38,8 +39,9 @@ net::Task<> serve_excerpt(Imports& imports, http::Exchange& exchange) {
     co_return fail(Code::kInvalidArgument, "bytes must be FIRST-LAST, and at most {} bytes", kHeaderBytesMax);
   KR_CO_TRY(auto permit, content::Permit::for_request(exchange.request(), repository));
   KR_CO_TRY(Excerpt excerpt, co_await imports.excerpt(std::move(permit), digest, *range));
-  co_return co_await exchange.reply(excerpt.is_verified ? 200 : 203, {{"Content-Type", "application/octet-stream"}},
-                                    std::move(excerpt.bytes));
+  http::Headers headers{{"Content-Type", "application/octet-stream"}};
+  if (!excerpt.is_verified) http::mark_unverified(headers);
+  co_return co_await exchange.reply(excerpt.is_verified ? 200 : 203, std::move(headers), std::move(excerpt.bytes));
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "http/caching.h"
 #include "src/base/hex.h"
 #include "src/base/rng.h"
 #include "src/content/sender.h"
@@ -89,6 +90,7 @@ net::Task<> Handlers::send_parts(http::Exchange& exchange, content::Source& sour
     content::Sender sender(exchange, source);
     if (i == 0) {
       if (const auto ready = co_await sender.prepare(); !ready) co_return co_await send(exchange, answer_of(ready.error(), kBlobErrors));
+      if (!source.is_verified()) http::mark_unverified(headers);
       KR_CO_CHECK(co_await exchange.start(206, headers, bytes));
     }
     KR_CO_CHECK(co_await exchange.write(heads[i]));

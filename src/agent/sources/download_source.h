@@ -21,6 +21,7 @@ class DownloadSource final : public content::Source {
   Result<> select(http::Range range) override;
   net::Task<bool> is_slow() override;
   net::Task<> verify() override;
+  bool is_verified() const override { return false; }
   net::Task<content::Slice> next(std::span<char> buffer) override;
 
  private:

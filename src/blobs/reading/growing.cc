@@ -32,6 +32,7 @@ class Growing final : public content::Source {
         ranges_(std::move(ranges)) {}
 
   net::Task<> verify() override { co_return not_verified(); }
+  bool is_verified() const override { return false; }
   /// A small blob is verified before its first byte goes out, and a failure can then have a status.
   net::Task<bool> is_slow() override { co_return size() >= kFollowBytesMin; }
 
@@ -77,6 +78,7 @@ class Relayed final : public content::Source {
       : Source(fetches->size(), fetches->rest()), fetches_(std::move(fetches)), digest_(digest) {}
 
   net::Task<> verify() override { co_return not_verified(); }
+  bool is_verified() const override { return false; }
   net::Task<bool> is_slow() override { co_return size() >= kFollowBytesMin; }
 
   net::Task<Slice> next(std::span<char> buffer) override {
