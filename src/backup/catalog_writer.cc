@@ -68,6 +68,9 @@ net::Task<> CatalogWriter::write_manifest(const ManifestRecord& record) {
     ++manifests;
     if (!job_.request.dry_run) KR_CO_CHECK(co_await put_manifest(record));
   }
+  // Or else its signatures could be listed only while the upstream responds.
+  if (record.all_referrers && is_recovery_ && !job_.request.dry_run)
+    KR_CO_CHECK(co_await job_.metadata.propose(state::NoteReferrersCached{record.repository, record.digest}));
   co_return co_await put_name(record.repository, record.digest, {}, record.pushed_as);
 }
 

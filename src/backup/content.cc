@@ -29,20 +29,6 @@ net::Task<Part> export_remote(Job& job, std::string label, ShardId shard, Rows w
   co_return co_await spool(job, stream_of(std::move(response)));
 }
 
-net::Task<> export_anywhere(Job& job, ShardId shard, Rows which, Part& out) {
-  if (out) co_return Result<>();
-  auto part = co_await export_local(job, shard, which);
-  std::vector<std::string> voters = job.cluster.groups.voters(shard);
-  std::erase(voters, job.cluster.label);
-  // The preferred leader comes last.
-  for (; !part && part.error().code != Code::kCancelled && !voters.empty(); voters.pop_back())
-    part = co_await export_remote(job, voters.back(), shard, which);
-  if (!part) co_return fail(Code::kUnavailable, "cannot read shard {}: {}", shard.value(), part.error().detail);
-  out = *part;
-  ++job.progress.items;
-  co_return Result<>();
-}
-
 net::Task<Stream> download_blob(const backend::Place& place, Digest digest) {
   KR_CO_TRY(const std::shared_ptr<backend::Download> download,
             co_await place.backend->open(place.layout.blob("", digest), 0));
@@ -89,6 +75,20 @@ net::Task<Part> export_local(Job& job, ShardId shard, Rows which) {
     return {};
   }));
   co_return part;
+}
+
+net::Task<> export_anywhere(Job& job, ShardId shard, Rows which, Part& out) {
+  if (out) co_return Result<>();
+  auto part = co_await export_local(job, shard, which);
+  std::vector<std::string> voters = job.cluster.groups.voters(shard);
+  std::erase(voters, job.cluster.label);
+  // The preferred leader comes last.
+  for (; !part && part.error().code != Code::kCancelled && !voters.empty(); voters.pop_back())
+    part = co_await export_remote(job, voters.back(), shard, which);
+  if (!part) co_return fail(Code::kUnavailable, "cannot read shard {}: {}", shard.value(), part.error().detail);
+  out = *part;
+  ++job.progress.items;
+  co_return Result<>();
 }
 
 net::Task<Parts> export_shards(Job& job, Rows which, Parts parts) {

@@ -11,7 +11,9 @@ namespace kraken::backup {
 /// One moment of this node's replica, which includes every write acknowledged before the call. kUnavailable without
 /// one.
 net::Task<Part> export_local(Job& job, metadata::ShardId shard, Rows which);
-/// Exports each data shard whose entry in `parts` is null or absent, from any of its replicas.
+/// The same from any replica, unless `out` is set already.
+net::Task<> export_anywhere(Job& job, metadata::ShardId shard, Rows which, Part& out);
+/// Exports each data shard whose entry in `parts` is null or absent.
 net::Task<Parts> export_shards(Job& job, Rows which, Parts parts = {});
 
 /// From a node, or else straight from a backend: an evicted blob stays evicted. kNotFound: it has no record.

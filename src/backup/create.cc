@@ -2,6 +2,7 @@
 #include "src/backup/content.h"
 #include "src/backup/damage.h"
 #include "src/backup/operations.h"
+#include "src/backup/pins.h"
 #include "src/backup/state.h"
 #include "src/metadata/state/shards.h"
 
@@ -24,6 +25,7 @@ class Creation {
     KR_CO_CHECK(co_await for_each_index(job_.metadata.shards().count(), kRecordsAtOnce,
                                         [this](std::size_t i) { return advance_time(i); }));
     KR_CO_TRY(survey_, co_await survey_backends(job_, reads_backends_ && !job_.request.dry_run, gaps_));
+    if (!job_.request.dry_run) KR_CO_CHECK(co_await complete_pins(job_));
     KR_CO_CHECK(co_await list_stored());
     KR_CO_CHECK(co_await save_content());
     summary_.knows_backends = true;
@@ -92,9 +94,9 @@ class Creation {
   net::Task<> save_content() {
     for (int round = 1;; ++round) {
       if (round == kFirstPausedRound && writes()) KR_CO_CHECK(co_await job_.pause_deletion());
-      KR_CO_TRY(repositories_,
-                co_await export_shards(job_, with_cached_ ? Rows::kRepositoriesWithCached : Rows::kRepositories,
-                                       repositories_));
+      auto exporting = with_cached_ ? export_shards(job_, Rows::kRepositoriesWithCached, repositories_)
+                                    : export_with_pins(job_, repositories_);
+      KR_CO_TRY(repositories_, co_await std::move(exporting));
       repositories_.push_back(survey_.tags);
       KR_CO_CHECK(co_await find_needed());
       Parts complete = repositories_;
@@ -378,6 +380,7 @@ net::Task<CreateResult> create(Job& job) {
     co_return fail(Code::kConflict, "the restore of {0} is unfinished; run `kraken backup restore {0}` again",
                    before.restoring->id);
   KR_CO_TRY(const Location location, co_await Location::open(job, Location::Access::kCreate));
+  if (!job.request.dry_run) KR_CO_CHECK(co_await location.store().make_private());
   if (location.is_configured()) KR_CO_CHECK(co_await check_earlier_backups(job, location, before));
   Creation creation(job, location);
   KR_CO_TRY(const Summary summary, co_await creation.run());

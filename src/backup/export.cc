@@ -25,6 +25,7 @@ class Exporter : ShardSnapshot, state::ShardRows {
                     KR_TRY(referrer, get(state::kReferrers, {repository, *row.subject, digest}));
                   }
                   if (!referrer) referrer.emplace();
+                  KR_TRY(const bool all_referrers, has(state::kReferrersCached, {repository, digest}));
                   return out_.add(ManifestRecord{.repository = repository,
                                                  .digest = digest,
                                                  .media_type = row.media_type,
@@ -35,6 +36,7 @@ class Exporter : ShardSnapshot, state::ShardRows {
                                                  .deleted = row.tombstone,
                                                  .cached = row.provenance.is_cached(),
                                                  .imported = row.push.is_import(),
+                                                 .all_referrers = all_referrers,
                                                  .described = referrer->described,
                                                  .artifact_type = referrer->artifact_type,
                                                  .annotations = referrer->annotations,

@@ -24,9 +24,10 @@ struct ManifestRecord {
   std::optional<Digest> subject = {};
   std::uint64_t time_ms = 0;  // of the push or delete; 0: unknown
   bool deleted = false;
-  bool cached = false;     // from an upstream
-  bool imported = false;   // from any backend: its references grant no access, and may never have been fetched
-  bool described = false;  // this and the rest are its entry in the subject's referrers list
+  bool cached = false;         // from an upstream
+  bool imported = false;       // from any backend: its references grant no access, and may never have been fetched
+  bool all_referrers = false;  // it is cached, and so are all referrers that its upstream listed
+  bool described = false;      // this and the rest are its entry in the subject's referrers list
   std::string artifact_type = {};
   std::string annotations = {};
   std::string pushed_as = {};
@@ -50,6 +51,7 @@ struct ManifestRecord {
     each("deleted", s.deleted);
     each("cached", s.cached);
     each("imported", s.imported);
+    each("all_referrers", s.all_referrers);
     each("described", s.described);
     each("artifact_type", s.artifact_type);
     each("annotations", s.annotations);

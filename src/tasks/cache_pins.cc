@@ -2,6 +2,7 @@
 
 #include "src/metadata/catalog.h"
 #include "src/metadata/image.h"
+#include "src/metadata/lost.h"
 #include "src/metadata/settings.h"
 
 namespace kraken::tasks {
@@ -87,6 +88,31 @@ net::Task<std::set<Digest>> pinned_blobs(metadata::Client& metadata) {
     blobs.merge(own);
   }
   co_return blobs;
+}
+
+net::Task<> import_pinned(metadata::Client& metadata, Repository repository, Digest root) {
+  KR_CO_CHECK(co_await metadata::parts_of(metadata, repository, root));
+  KR_CO_CHECK(co_await metadata.options().importer->referrers(repository, root));
+  for (const char* suffix : {"", ".sig", ".att", ".sbom"}) {
+    KR_CO_TRY(const auto tag, TagName::parse("sha256-" + root.hex() + suffix));
+    KR_CO_TRY(const auto found, co_await metadata::find_tag(metadata, repository, tag, metadata::Intent::kChange));
+    if (found.row) KR_CO_CHECK(co_await metadata::parts_of(metadata, repository, found.row->digest));
+  }
+  KR_CO_CHECK(co_await metadata.propose(metadata::state::NoteReferrersCached{repository, root}));
+  co_return Result<>();
+}
+
+net::Task<> fetch_pinned(metadata::Client& metadata, Repository repository, Digest root) {
+  KR_CO_TRY(const auto wanted, co_await blobs_of_pin(metadata, repository, root));
+  Result<> missing;
+  for (const Digest& digest : wanted) {
+    KR_CO_TRY(const auto found, co_await metadata.get_blob(digest, false, metadata::Read::kLocal));
+    if (found.readable() && !metadata::is_lost(*found.row)) continue;
+    const auto fetched = co_await metadata.options().importer->blob(repository, digest);
+    if (!fetched && fetched.error().code != Code::kNotFound) co_return fetched;
+    if (!fetched) missing = fetched;
+  }
+  co_return missing;
 }
 
 }  // namespace kraken::tasks

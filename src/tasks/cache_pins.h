@@ -30,4 +30,11 @@ net::Task<std::set<Digest>> blobs_of_pin(metadata::Client& metadata, Repository 
 /// The same for all pins.
 net::Task<std::set<Digest>> pinned_blobs(metadata::Client& metadata);
 
+// These two complete a pinned image. REQUIRES: the client has an importer.
+
+/// Imports the image's platforms and signatures, as far as its upstream has them.
+net::Task<> import_pinned(metadata::Client& metadata, Repository repository, Digest root);
+/// Fetches the blobs that the nodes lack. kNotFound, after all others, if the upstream lacks one too.
+net::Task<> fetch_pinned(metadata::Client& metadata, Repository repository, Digest root);
+
 }  // namespace kraken::tasks

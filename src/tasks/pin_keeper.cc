@@ -3,9 +3,6 @@
 #include <algorithm>
 
 #include "src/base/log.h"
-#include "src/metadata/catalog.h"
-#include "src/metadata/image.h"
-#include "src/metadata/lost.h"
 
 namespace kraken::tasks {
 namespace {
@@ -81,38 +78,17 @@ net::Task<> PinKeeper::complete_all() {
 }
 
 net::Task<> PinKeeper::complete(std::string pin) {
-  metadata::Importer* const importer = metadata_.options().importer;
   KR_CO_TRY(const auto name, ImageName::parse(pin));
   KR_CO_TRY(const auto root, co_await resolve_image(metadata_, name));
-  if (!root || importer == nullptr) co_return Result<>();
+  if (!root || metadata_.options().importer == nullptr) co_return Result<>();
   Result<> result;
   if (const std::string key = name.repository.str() + root->str(); !imported_.find(key, system_clock().wall())) {
-    result = co_await import_all(name.repository, *root);
+    result = co_await import_pinned(metadata_, name.repository, *root);
     const WallTime now = system_clock().wall();
     if (result) imported_.add(key, true, now + kImportInterval, now);
   }
-  KR_CO_TRY(const auto wanted, co_await blobs_of_pin(metadata_, name.repository, *root));
-  Result<> missing;
-  for (const Digest& digest : wanted) {
-    KR_CO_TRY(const auto found, co_await metadata_.get_blob(digest, false, metadata::Read::kLocal));
-    if (found.readable() && !metadata::is_lost(*found.row)) continue;
-    const auto fetched = co_await importer->blob(name.repository, digest);
-    if (!fetched && fetched.error().code != Code::kNotFound) co_return fetched;
-    if (!fetched) missing = fetched;
-  }
-  co_return missing ? result : missing;
-}
-
-net::Task<> PinKeeper::import_all(Repository repository, Digest root) {
-  KR_CO_CHECK(co_await metadata::parts_of(metadata_, repository, root));
-  KR_CO_CHECK(co_await metadata_.options().importer->referrers(repository, root));
-  for (const char* suffix : {"", ".sig", ".att", ".sbom"}) {
-    KR_CO_TRY(const auto tag, TagName::parse("sha256-" + root.hex() + suffix));
-    KR_CO_TRY(const auto found, co_await metadata::find_tag(metadata_, repository, tag, metadata::Intent::kChange));
-    if (found.row) KR_CO_CHECK(co_await metadata::parts_of(metadata_, repository, found.row->digest));
-  }
-  KR_CO_CHECK(co_await metadata_.propose(metadata::state::NoteReferrersCached{repository, root}));
-  co_return Result<>();
+  KR_CO_CHECK(co_await fetch_pinned(metadata_, name.repository, *root));
+  co_return result;
 }
 
 }  // namespace kraken::tasks

@@ -36,8 +36,6 @@ class PinKeeper {
   net::Task<> refresh();
   net::Task<> complete_all();
   net::Task<> complete(std::string pin);
-  /// The image's platforms and signatures, as far as its upstream has them.
-  net::Task<> import_all(Repository repository, Digest root);
 
   metadata::Client& metadata_;
   metadata::SettingsFollower& settings_;

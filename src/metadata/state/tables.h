@@ -164,7 +164,7 @@ inline constexpr Table<kv::Family::kManifest, 0x0b, ManifestKey, NoValue> kRefer
     .name = "referrers_cached",
     .about = "Empty: the catalog has had all of the upstream's referrers of this cached manifest",
     .shown = "{}@{} referrers cached",
-    .backup = kRebuilt,
+    .backup = saved("As `all_referrers` in its manifest's record"),
     .ends = "With the manifest, or one of its referrers"};
 
 inline constexpr Table<kv::Family::kBlob, 0x01, Key<Digest>, BlobRow> kBlobs{
