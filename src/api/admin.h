@@ -125,7 +125,8 @@ inline constexpr struct Upkeep {
   struct Free {
     std::string repositories{};  // a pattern
     bool untagged = false;       // first deletes the manifests that no tag reaches
-    void fields(this auto& s, auto each) { KR_REQUIRED(repositories) KR_SPARSE(untagged) }
+    bool dry_run = false;
+    void fields(this auto& s, auto each) { KR_REQUIRED(repositories) KR_SPARSE(untagged, dry_run) }
   };
   struct Retain {
     std::string repositories{};
@@ -144,7 +145,8 @@ inline constexpr struct Upkeep {
   Typed<void, admin::GcStatus> gc_status{admin(kGet, "/gc")};
   Typed<ByDigest, admin::BlobExplanation> gc_explain{admin(kGet, "/gc/blobs/<digest>")};
   Typed<DryRun, JobOutput> gc{admin(kPost, "/gc")}, retention{admin(kPost, "/retention")};
-  Typed<Free, JobOutput> gc_free{team(kPost, "/gc/free")};
+  /// The GET is always a dry run. The CLI uses it, because a node that ignored `dry_run` would delete.
+  Typed<Free, JobOutput> gc_free{team(kPost, "/gc/free")}, gc_plan_free{team(kGet, "/gc/free")};
   Typed<Retain, JobOutput> team_retention{team(kPost, "/retention/run")};
   Typed<Remote, JobOutput> replicate{admin(kPost, "/replicate")};
   Typed<Tasks, admin::PendingTasks> tasks{admin(kGet, "/tasks")};

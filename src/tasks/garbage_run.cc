@@ -42,10 +42,10 @@ net::Task<void> shorten_hold(metadata::Client& metadata, Digest digest, Duration
 net::Task<void> end_hold_if_only_in(metadata::Client& metadata, Digest digest, const RepositoryPattern& pattern,
                                     std::set<Digest>& ended) {
   KR_CO_TRY(const auto users, co_await metadata.get_users(digest));
-  const auto matches = [&](const auto& user) { return pattern.matches(user.repository); };
-  if (users.empty() || users.size() == metadata::state::kBlobUsersMax || !std::ranges::all_of(users, matches)) {
+  if (!is_only_in(pattern, users)) {
     for (const auto& user : users)
-      if (matches(user)) KR_CO_CHECK(co_await metadata.propose(metadata::state::Disown{digest, user.repository}));
+      if (pattern.matches(user.repository))
+        KR_CO_CHECK(co_await metadata.propose(metadata::state::Disown{digest, user.repository}));
     co_return Result<>();
   }
   ended.insert(digest);
@@ -53,6 +53,11 @@ net::Task<void> end_hold_if_only_in(metadata::Client& metadata, Digest digest, c
 }
 
 }  // namespace
+
+bool is_only_in(const RepositoryPattern& pattern, const std::vector<metadata::state::BlobUser>& users) {
+  return !users.empty() && users.size() < metadata::state::kBlobUsersMax &&
+         std::ranges::all_of(users, [&](const auto& user) { return pattern.matches(user.repository); });
+}
 
 net::Task<void> apply_hold(metadata::Client& metadata, metadata::ShardId shard) {
   const Duration hold = metadata.options().hold;

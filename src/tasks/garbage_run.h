@@ -24,6 +24,8 @@ net::Task<void> each_due(metadata::Client& metadata, metadata::ShardId shard, Du
 net::Task<void> apply_hold(metadata::Client& metadata, metadata::ShardId shard);
 /// Waits until deleted manifests have released their blobs.
 net::Task<void> await_released(metadata::Client& metadata, metadata::ShardId shard);
+/// Whether only matching repositories have a blob with these users.
+bool is_only_in(const RepositoryPattern& pattern, const std::vector<metadata::state::BlobUser>& users);
 /// Deletes the shard's garbage that only matching repositories had, without hold or grace, and leaves the rest of
 /// theirs to the other repositories. `collector` must apply no grace.
 net::Task<void> free_now(metadata::Client& metadata, metadata::ShardId shard, RepositoryPattern pattern,

@@ -63,37 +63,58 @@ net::Task<std::vector<metadata::state::UntaggedManifest>> next_untagged(
   co_return std::move(page.manifests);
 }
 
-net::Task<std::optional<std::uint64_t>> untagged_bytes(metadata::Client& metadata, Repository repository,
-                                                       MonotonicTime deadline) {
+net::Task<std::optional<Untagged>> find_untagged(metadata::Client& metadata, Repository repository, Read read,
+                                                 MonotonicTime deadline) {
   const auto is_late = [&] { return system_clock().monotonic() > deadline; };
-  std::vector<Digest> open;
+  std::vector<Digest> open, attached;
   for (std::optional after = metadata::state::NamedManifest{repository, Digest()}; after;) {
     if (is_late()) co_return std::nullopt;
-    KR_CO_TRY(const auto roots, co_await next_roots(metadata, repository, after));
-    open.insert(open.end(), roots.begin(), roots.end());
+    KR_CO_TRY(const auto page, co_await next_untagged(metadata, repository, after));
+    for (const auto& one : page) (one.is_attached ? attached : open).push_back(one.manifest);
   }
-  std::set<Digest> going(open.begin(), open.end());
+  const std::size_t roots = open.size();
+  if (roots > 0) open.insert(open.end(), attached.begin(), attached.end());
+
+  Untagged going;
+  std::map<Digest, std::vector<Digest>> waiting;  // by the subject that keeps them so far
   std::map<Digest, std::uint64_t> uses;
+  const auto is_going = [&](const Digest& one) { return going.manifests.contains(one); };
   for (std::size_t i = 0; i < open.size(); ++i) {
     if (is_late()) co_return std::nullopt;
-    KR_CO_TRY(const auto found, co_await metadata.get_manifest(repository, open[i], Read::kLocal));
-    if (!found.row || found.row->push.is_import()) continue;
-    ++uses[open[i]];
+    const Digest manifest = open[i];
+    KR_CO_TRY(const auto found, co_await metadata.get_manifest(repository, manifest, read));
+    if (!found.row || found.row->push.is_import() || is_going(manifest)) continue;
+    if (const auto& subject = found.row->subject; i >= roots && subject && !is_going(*subject)) {
+      waiting[*subject].push_back(manifest);
+      continue;
+    }
+    if (i < roots) going.images.push_back(manifest);
+    going.manifests.insert(manifest);
+    if (const auto signatures = waiting.extract(manifest))
+      open.insert(open.end(), signatures.mapped().begin(), signatures.mapped().end());
+    ++uses[manifest];
     for (const Digest& part : found.row->references) {
       ++uses[part];
       if (!Manifest::is_index_type(found.row->media_type)) continue;
       KR_CO_TRY(const auto names, co_await metadata.get_names(repository, part));
-      const bool is_free = std::ranges::all_of(names.indexes, [&](const Digest& one) { return going.contains(one); });
-      if (is_free && names.tags.empty() && going.insert(part).second) open.push_back(part);
+      if (names.tags.empty() && std::ranges::all_of(names.indexes, is_going)) open.push_back(part);
     }
   }
   std::vector<Digest> digests;
   for (const auto& [digest, count] : uses) digests.push_back(digest);
   KR_CO_TRY(const auto shares, co_await metadata::shares_of(metadata, repository, digests));
-  std::uint64_t bytes = 0;
   for (std::size_t i = 0; i < digests.size(); ++i)
-    if (shares[i].uses <= uses[digests[i]]) bytes += shares[i].bytes;
-  co_return bytes;
+    if (shares[i].uses <= uses[digests[i]]) going.released.emplace(digests[i], shares[i].bytes);
+  co_return going;
+}
+
+net::Task<std::optional<std::uint64_t>> untagged_bytes(metadata::Client& metadata, Repository repository,
+                                                       MonotonicTime deadline) {
+  KR_CO_TRY(const auto going, co_await find_untagged(metadata, std::move(repository), Read::kLocal, deadline));
+  if (!going) co_return std::nullopt;
+  std::uint64_t sum = 0;
+  for (const auto& [digest, bytes] : going->released) sum += bytes;
+  co_return sum;
 }
 
 net::Task<> delete_untagged(metadata::Client& metadata, Repository repository,

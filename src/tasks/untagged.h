@@ -1,7 +1,9 @@
 #pragma once
 // Manifests that neither a tag nor an index names. Threads: any loop.
 
+#include <map>
 #include <optional>
+#include <set>
 
 #include "src/metadata/client.h"
 
@@ -15,6 +17,16 @@ net::Task<metadata::state::UntaggedAnswer> list_untagged(metadata::Client& metad
 /// A page of the repository's manifests that nothing names; `after` moves on, and none is left when it is empty.
 net::Task<std::vector<metadata::state::UntaggedManifest>> next_untagged(
     metadata::Client& metadata, Repository repository, std::optional<metadata::state::NamedManifest>& after);
+
+/// What `delete_untagged` would delete.
+struct Untagged {
+  std::vector<Digest> images;                // the manifests that are neither platforms nor signatures
+  std::set<Digest> manifests;                // all
+  std::map<Digest, std::uint64_t> released;  // blobs that no other pushed manifest there needs, with their bytes
+};
+/// None if it was not known by `deadline`.
+net::Task<std::optional<Untagged>> find_untagged(metadata::Client& metadata, Repository repository, metadata::Read read,
+                                                 MonotonicTime deadline = MonotonicTime::max());
 
 /// The bytes that `delete_untagged` would take from the repository's usage. None if they could not be counted by then.
 net::Task<std::optional<std::uint64_t>> untagged_bytes(metadata::Client& metadata, Repository repository,

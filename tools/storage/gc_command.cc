@@ -24,8 +24,12 @@ struct Words {
   bool untagged = false;
 };
 
+std::string plural(std::uint64_t count, std::string_view what) {
+  return fmt::format("{} {}{}", count, what, count == 1 ? "" : "s");
+}
+
 std::string count_of(std::uint64_t blobs, std::uint64_t bytes) {
-  return fmt::format("{} {}, {}", blobs, blobs == 1 ? "blob" : "blobs", human_bytes(static_cast<double>(bytes)));
+  return plural(blobs, "blob") + ", " + human_bytes(static_cast<double>(bytes));
 }
 
 std::string line_of(const admin::GarbageSum& sum, std::string_view next) {
@@ -97,27 +101,38 @@ int explain(const Words& words, const AdminSession& cluster) {
   return kExitOk;
 }
 
-int collect(const Words& words, const api::Call<api::JobOutput>& start, const AdminSession& cluster) {
-  admin::GcLine sum;
-  Result<> parsed;
+/// Follows a job that collects garbage, and returns its totals.
+Result<admin::GcLine> follow_collection(const AdminSession& cluster, const api::Call<api::JobOutput>& start,
+                                        bool prints_lines) {
+  Result<admin::GcLine> sum;
   const auto take = [&](const json& fields) {
-    const auto line = parse_message<admin::GcLine>(fields.dump());
-    if (!line) {
-      parsed = std::unexpected(line.error());
-    } else if (line->digest.empty()) {
-      sum = *line;
+    if (fields.contains("blobs")) {
+      sum = parse_message<admin::GcLine>(fields.dump());
+    } else if (!prints_lines) {
+      return;
     } else if (cluster.output == Output::kJson) {
       fmt::print("{}\n", fields.dump());
+    } else if (fields.contains("manifest")) {
+      fmt::print("{}@{}, {}\n", fields.value("repository", ""), fields.value("manifest", ""),
+                 fields.value("state", ""));
     } else {
-      fmt::print("{}, {}\n", line->digest, human_bytes(static_cast<double>(line->bytes)));
+      fmt::print("{}, {}\n", fields.value("digest", ""), human_bytes(fields.value("bytes", 0.0)));
     }
     flush_output();
   };
-  const auto ran = follow_job(cluster, start, "blobs", take);
-  if (!ran || !parsed) return report((ran ? parsed : ran).error(), "gc");
+  KR_CHECK(follow_job(cluster, start, "blobs", take));
+  return sum;
+}
+
+int collect(const Words& words, const api::Call<api::JobOutput>& start, const AdminSession& cluster) {
+  const auto sum = follow_collection(cluster, start, true);
+  if (!sum) return report(sum.error(), "gc");
   if (cluster.output == Output::kJson) return kExitOk;
-  fmt::print("{} {}\n", count_of(sum.blobs, sum.bytes), words.dry_run ? "would be deleted" : "deleted");
-  if (const auto condemned = sum.condemned; condemned > 0)
+  if (sum->manifests > 0) fmt::print("{} deleted\n", plural(sum->manifests, "untagged manifest"));
+  if (sum->untagged > 0) fmt::print("{} would be deleted\n", plural(sum->untagged, "untagged image"));
+  if (sum->deleted > 0) fmt::print("{} could no longer be undeleted\n", plural(sum->deleted, "deleted image"));
+  fmt::print("{} {}\n", count_of(sum->blobs, sum->bytes), words.dry_run ? "would be deleted" : "deleted");
+  if (const auto condemned = sum->condemned; condemned > 0)
     fmt::print("{} more {} marked for deletion after the grace period\n", condemned,
                words.dry_run ? "would be" : "were");
   return kExitOk;
@@ -127,16 +142,22 @@ int run(const Words& words, const AdminSession& cluster) {
   return collect(words, api::kUpkeep.gc({words.dry_run}), cluster);
 }
 
+Result<bool> confirm_freeing(const api::Upkeep::Free& request, const AdminSession& cluster) {
+  KR_TRY(const admin::GcLine plan, follow_collection(cluster, api::kUpkeep.gc_plan_free(request), false));
+  if (request.untagged)
+    fmt::print(stderr, "{} will be deleted, even if pulled by digest.\n", plural(plan.untagged, "untagged image"));
+  fmt::print(stderr, "{} can then no longer be undeleted, and running pushes to {} may fail.\n",
+             plural(plan.deleted, "deleted image"), with_pod_names(request.repositories));
+  return confirm("Permanently delete " + count_of(plan.blobs, plan.bytes) + "?");
+}
+
 int free_space(const Words& words, const AdminSession& cluster) {
-  const auto answer =
-      words.yes
-          ? true
-          : confirm((words.untagged ? "Untagged images will be deleted, also those that are pulled by digest. " : "") +
-                    ("Deleted images of " + words.pattern) +
-                    " can then not be undeleted, and its running pushes may fail. Free their space?");
+  const api::Upkeep::Free request{words.pattern, words.untagged};
+  if (words.dry_run) return collect(words, api::kUpkeep.gc_plan_free(request), cluster);
+  const Result<bool> answer = words.yes ? Result<bool>(true) : confirm_freeing(request, cluster);
   if (!answer) return report(answer.error(), "gc free");
   if (!*answer) return report(Error{Code::kConflict, "nothing was deleted"});
-  return collect(words, api::kUpkeep.gc_free({words.pattern, words.untagged}), cluster);
+  return collect(words, api::kUpkeep.gc_free(request), cluster);
 }
 
 }  // namespace
@@ -166,9 +187,10 @@ void add_gc(CLI::App& app, Invocation& invocation) {
   freed->add_option("pattern", words->pattern, "Repository or pattern; blobs that another repository has are kept")
       ->type_name(kImageName)
       ->required();
+  freed->add_flag("--dry-run", words->dry_run, "List what would be deleted without deleting it");
   freed->add_flag("--yes", words->yes, "Skip the confirmation prompt");
   freed->add_flag("--untagged", words->untagged, "First delete the images that have no tag");
-  freed->footer("Examples:\n  kraken gc free team-b/ci\n  kraken gc free --untagged 'team-a/**'");
+  freed->footer("Examples:\n  kraken gc free team-b/ci\n  kraken gc free --untagged --dry-run 'team-a/**'");
 
   CLI::App* explained = add("explain", "Show what references a blob and when it will be deleted", explain);
   explained

@@ -12,6 +12,7 @@
 #include "src/metadata/client_ask.h"
 #include "src/migrations/migrations.h"
 #include "src/net/parallel.h"
+#include "src/tasks/free_plan.h"
 #include "src/tasks/garbage_run.h"
 #include "src/tasks/untagged.h"
 
@@ -141,31 +142,73 @@ net::Task<void> run_shard(CollectionDeps deps, jobs::Run& run, ShardId shard) {
   co_return co_await tasks::each_due(*deps.metadata, shard, std::bind_front(run_page, deps, std::ref(run)));
 }
 
-net::Task<void> delete_untagged(metadata::Client& client, RepositoryPattern pattern, jobs::Run& run, ShardId shard) {
-  const auto count = [&run](const Digest&) {
-    ++run.record.counts["manifests"];
-    return run.check();
-  };
+using RepositoryJob = std::function<net::Task<void>(jobs::Run&, Repository)>;
+
+/// The matching ones with pushed images.
+net::Task<void> each_repository(metadata::Client& client, RepositoryPattern pattern, RepositoryJob job, jobs::Run& run,
+                                ShardId shard) {
   for (metadata::state::ListUsages query{""};;) {
     KR_CO_TRY(const auto page, co_await ask(client, shard, query, metadata::Read::kLinearizable));
     for (const auto& [repository, usage] : page.usages)
-      if (pattern.matches(repository) && usage.bytes > 0)
-        KR_CO_CHECK(co_await tasks::delete_untagged(client, repository, count));
+      if (pattern.matches(repository) && usage.bytes > 0) KR_CO_CHECK(co_await job(run, repository));
     if (page.usages.size() < metadata::state::kPageMax) co_return Result<>();
     query.after = page.usages.back().repository;
   }
 }
 
+/// The first steps of `gc free`. An empty `untagged` leaves the untagged images alone.
+net::Task<void> release_blobs(metadata::Client& client, RepositoryPattern pattern, RepositoryJob untagged,
+                              jobs::Run& run) {
+  if (untagged)
+    KR_CO_CHECK(co_await run.each_shard(client.shards(),
+                                        std::bind_front(each_repository, std::ref(client), pattern, untagged)));
+  co_return co_await run.each_shard(client.shards(),
+                                    [&](jobs::Run&, ShardId shard) { return tasks::await_released(client, shard); });
+}
+
+net::Task<void> delete_untagged(metadata::Client& client, jobs::Run& run, Repository repository) {
+  return tasks::delete_untagged(client, std::move(repository), [&run](const Digest&) {
+    ++run.record.counts["manifests"];
+    return run.check();
+  });
+}
+
 net::Task<void> free_space(CollectionDeps deps, RepositoryPattern pattern, bool with_untagged, jobs::Run& run) {
   metadata::Client& client = *deps.metadata;
-  if (with_untagged)
-    KR_CO_CHECK(co_await run.each_shard(client.shards(), std::bind_front(delete_untagged, std::ref(client), pattern)));
-  KR_CO_CHECK(co_await run.each_shard(client.shards(),
-                                      [&](jobs::Run&, ShardId shard) { return tasks::await_released(client, shard); }));
+  RepositoryJob untagged;
+  if (with_untagged) untagged = std::bind_front(delete_untagged, std::ref(client));
+  KR_CO_CHECK(co_await release_blobs(client, pattern, std::move(untagged), run));
   co_return co_await run.each_shard(client.shards(), [&](jobs::Run&, ShardId shard) {
     return tasks::free_now(client, shard, pattern, std::bind_front(collect_one, deps, Duration()),
                            std::bind_front(report_page, std::ref(run)));
   });
+}
+
+/// `state` is "untagged" or "deleted".
+net::Task<void> report_image(jobs::Run& run, Repository repository, Digest manifest, std::string state) {
+  ++run.record.counts[state];
+  const nlohmann::ordered_json line{{"repository", repository.str()}, {"manifest", manifest.str()}, {"state", state}};
+  co_return co_await run.emit(line);
+}
+
+net::Task<void> plan_untagged(tasks::FreePlan& plan, jobs::Run& run, Repository repository) {
+  KR_CO_TRY(const auto images, co_await plan.add_untagged(repository));
+  for (const Digest& image : images) KR_CO_CHECK(co_await report_image(run, repository, image, "untagged"));
+  co_return run.check();
+}
+
+net::Task<void> plan_freeing(CollectionDeps deps, RepositoryPattern pattern, bool with_untagged, jobs::Run& run) {
+  metadata::Client& client = *deps.metadata;
+  tasks::FreePlan plan(client, pattern);
+  RepositoryJob untagged;
+  if (with_untagged) untagged = std::bind_front(plan_untagged, std::ref(plan));
+  KR_CO_CHECK(co_await release_blobs(client, pattern, std::move(untagged), run));
+  KR_CO_CHECK(co_await run.each_shard(client.shards(), [&](jobs::Run&, ShardId shard) {
+    return plan.each_blob(shard, std::bind_front(report_page, std::ref(run)));
+  }));
+  KR_CO_TRY(const auto images, co_await plan.deleted_images());
+  for (const auto& image : images) KR_CO_CHECK(co_await report_image(run, image.repository, image.manifest, "deleted"));
+  co_return Result<>();
 }
 
 net::Task<void> start_freeing(const CollectionDeps& deps, http::Exchange& exchange, api::Upkeep::Free request) {
@@ -173,10 +216,13 @@ net::Task<void> start_freeing(const CollectionDeps& deps, http::Exchange& exchan
   KR_CO_TRY(const auto pattern, RepositoryPattern::parse(text));
   KR_CO_CHECK(http::check_admin(exchange.request(), text));
   if (const std::string off = why_off(deps); !off.empty()) co_return fail(Code::kUnsupported, "{}", off);
-  const jobs::Record record{
-      .kind = jobs::kFreeing, .subject = text, .counts = {{"blobs", 0}, {"bytes", 0}, {"condemned", 0}}};
-  co_return co_await jobs::serve(exchange, *deps.runner, record,
-                                 std::bind_front(free_space, deps, pattern, request.untagged));
+  const jobs::Record record{.kind = jobs::kFreeing,
+                            .subject = text,
+                            .dry_run = request.dry_run || exchange.request().is_read(),
+                            .counts = {{"blobs", 0}, {"bytes", 0}, {"condemned", 0}}};
+  co_return co_await jobs::serve(
+      exchange, *deps.runner, record,
+      std::bind_front(record.dry_run ? plan_freeing : free_space, deps, pattern, request.untagged));
 }
 
 net::Task<void> run_all(const CollectionDeps& deps, http::Exchange& exchange, api::DryRun request) {
@@ -198,6 +244,7 @@ void add_collection_routes(http::Router& router, CollectionDeps deps) {
   serve(api::kUpkeep.gc_status, status);
   serve(api::kUpkeep.gc, run_all);
   serve(api::kUpkeep.gc_free, start_freeing);
+  serve(api::kUpkeep.gc_plan_free, start_freeing);
   serve(api::kUpkeep.gc_explain, explain);
 }
 

@@ -47,9 +47,11 @@ struct BlobExplanation {
 struct GcLine {
   std::string digest{};
   std::uint64_t bytes = 0, blobs = 0, condemned = 0;
+  std::uint64_t manifests = 0;              // that /gc/free has deleted
+  std::uint64_t untagged = 0, deleted = 0;  // images in its dry run
   void fields(this auto& s, auto each) {
     KR_SPARSE(digest) KR_REQUIRED(bytes) if (!s.digest.empty()) return;
-    KR_REQUIRED(blobs, condemned)
+    KR_REQUIRED(blobs, condemned) KR_SPARSE(manifests, untagged, deleted)
   }
 };
 
