@@ -103,7 +103,7 @@ std::string openapi_document() {
   all.add("deleteTag", kCatalog.remove_tag, "Delete a tag", "if_revision ");
   all.add("getTagHistory", kCatalog.history, "List the earlier values of a tag", " ");
   all.add("listPermissions", kPermissions.list, "List users, groups and permissions");
-  all.add("putUser", kPermissions.put_user, "Create a user, or change the password")["requestBody"] = {
+  all.add("putUser", kPermissions.put_user, "Create a user, or with `replace` change the password")["requestBody"] = {
       {"description", "The bcrypt hash of the password"},
       {"required", true},
       {"content", content_of("text/plain", schema_of<std::string>())}};
@@ -120,7 +120,7 @@ std::string openapi_document() {
   all.add("setQuota", kTeams.set_quota, "Set a quota, such as 500GB");
   all.add("deleteQuota", kTeams.remove_quota, "Remove a quota", "repositories ");
   all.add("listRetentionRules", kTeams.retention_rules, "List the stored retention rules");
-  all.add("setRetentionRule", kTeams.set_retention, "Store a retention rule");
+  all.add("setRetentionRule", kTeams.set_retention, "Store a retention rule, or with `replace` change one");
   all.add("deleteRetentionRule", kTeams.remove_retention, "Remove a stored retention rule", "repositories ");
   all.add("listPreheats", kPreheat.list, "List recent preheat jobs");
   all.add("startPreheat", kPreheat.start, "Start a preheat job")["requestBody"] = {

@@ -39,14 +39,19 @@ Authenticator::Authenticator(std::shared_ptr<const net::Certificates> certificat
       issuers_(pool, certificates_->files().authorities),
       relayed_guesses_(kRelayedFailuresPerMinute) {}
 
+Caller Authenticator::noted(Caller caller) const {
+  if (std::string name = caller.name(); !has_seen(name)) seen_.add(std::move(name), true, WallTime::max(), WallTime());
+  return caller;
+}
+
 Caller Authenticator::by_certificate(const http::Way& way) const {
   const auto identity = way.is_certified ? net::Identity::parse(way.identity) : std::nullopt;
   if (!identity || identity->cluster != tokens_.service()) return {};
   const auto& [cluster, role, label] = *identity;
   if (role != "client" && role != "agent" && !(role == "node" && certificates_->trust().has_node(label))) return {};
   // The agent CA's key is online, and a space would add groups to the subject.
-  return {.subject = fmt::format("{}:{}", role == "client" ? "user" : role, escape_name(label)),
-          .proof = "certificate"};
+  return noted(
+      {.subject = fmt::format("{}:{}", role == "client" ? "user" : role, escape_name(label)), .proof = "certificate"});
 }
 
 net::Task<Caller> Authenticator::by_password(std::string login, Source source) {
@@ -110,7 +115,7 @@ net::Task<Caller> Authenticator::by_issuer(std::string text, seconds grace) {
   auto token = co_await issuers_.read(std::move(text), system_clock().wall(), grace);
   if (!token && token.error().code != Code::kDenied) co_return std::unexpected(std::move(token).error());
   if (!token) co_return rejected("token", std::move(token).error().detail);
-  co_return Caller{.subject = token->subject, .proof = "token", .token = *std::move(token)};
+  co_return noted({.subject = token->subject, .proof = "token", .token = *std::move(token)});
 }
 
 /// A node's token is only as good as the credentials that were exchanged for it.
@@ -125,7 +130,9 @@ Caller Authenticator::by_token(Result<Token> token) {
     if (token->mark.empty() && !issuers_.vouches_for(*token))
       return rejected("token", "the token's issuer was removed or reconfigured; log in again");
   }
-  return {.subject = token->subject, .proof = "token", .token = *std::move(token)};
+  const bool is_of_issuer = !token->issuer.empty();
+  Caller caller{.subject = token->subject, .proof = "token", .token = *std::move(token)};
+  return is_of_issuer ? noted(std::move(caller)) : std::move(caller);
 }
 
 net::Task<Caller> Authenticator::identify(const http::Operation& head, Source source) {

@@ -13,6 +13,7 @@
 #include "src/access/robots.h"
 #include "src/access/subject.h"
 #include "src/access/tokens.h"
+#include "src/base/ttl_cache.h"
 
 namespace kraken::access {
 
@@ -55,6 +56,10 @@ class Authenticator {
   /// Whether an Authorization header holds a token or robot secret of this cluster.
   bool is_own(const std::string& authorization) const;
 
+  /// Whether the subject has shown a certificate or an issuer's token since this node started. The cluster has no list
+  /// of those who could. Only the most recent are remembered.
+  bool has_seen(const std::string& subject) const { return seen_.find(subject, WallTime()).has_value(); }
+
   Passwords& passwords() { return passwords_; }
   Robots& robots() { return robots_; }
   const Robots& robots() const { return robots_; }
@@ -62,6 +67,9 @@ class Authenticator {
   const Tokens& tokens() const { return tokens_; }
 
  private:
+  static constexpr std::size_t kSeenMax = 50'000;
+
+  Caller noted(Caller caller) const;
   net::Task<Caller> by_issuer(std::string text, std::chrono::seconds grace);
   Caller by_token(Result<Token> token);
   /// None if it is no robot's secret. It cannot be guessed, so it needs no throttling.
@@ -74,6 +82,7 @@ class Authenticator {
   Robots robots_;
   Guesses guesses_;
   Guesses relayed_guesses_;  // per agent, because a compromised one could invent client addresses
+  mutable TtlCache<bool> seen_{kSeenMax};
 };
 
 }  // namespace kraken::access

@@ -161,6 +161,12 @@ struct Saved {
   void fields(this auto& s, auto each) { KR_REQUIRED(behind) KR_SPARSE(warning) }
 };
 
+/// The subjects of a request that have authenticated at a node.
+struct Seen {
+  Names subjects{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(subjects) }
+};
+
 struct Revocations {
   std::set<std::string> keys{};
   std::map<std::string, std::int64_t> names{};  // Unix time, up to which their certificates are revoked

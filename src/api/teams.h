@@ -73,18 +73,30 @@ inline constexpr struct Permissions {
   };
   struct Certificate {
     std::string name{}, key{};  // "ROLE/LABEL"; a SHA-256
-    void fields(this auto& s, auto each) { KR_SPARSE(name, key) }
+    bool unknown = true;        // only warn of a name that the cluster does not know, as when retiring a list of hosts
+    void fields(this auto& s, auto each) { KR_SPARSE(name, key) KR_ADDED(unknown) }
+  };
+  struct User {
+    std::string name{};
+    bool replace = false;
+    void fields(this auto& s, auto each) { KR_ADDED(name) KR_SPARSE(replace) }
+  };
+  struct Subjects {
+    std::string subjects{};  // separated by spaces
+    void fields(this auto& s, auto each) { KR_REQUIRED(subjects) }
   };
   Typed<void, Directory> list{team(kGet, "/rights"), 2};
   Typed<void, admin::RightsState> node_state{list.with(kThisNode)};
   Typed<Question, Explanation> explain{team(kGet, "/rights/explain"), 2};
   Typed<Rule, Saved> grant{team(kPut, "/rights/rules"), 2}, revoke{team(kDelete, "/rights/rules"), 2};
   /// The body of a PUT is the password's bcrypt hash.
-  Typed<ByName, Saved> put_user{admin(kPut, "/rights/users"), 2}, remove_user{admin(kDelete, "/rights/users"), 2};
+  Typed<User, Saved> put_user{admin(kPut, "/rights/users"), 2};
+  Typed<ByName, Saved> remove_user{admin(kDelete, "/rights/users"), 2};
   Typed<void, Saved> change_password{team(kPut, "/rights/password", kAuthenticated), 2};
   Typed<Member, Saved> add_member{team(kPut, "/rights/groups"), 2}, remove_member{team(kDelete, "/rights/groups"), 2};
   Typed<void, Revocations> revocations{admin(kGet, "/rights/revocations"), 2};
   Typed<Certificate, Saved> revoke_certificate{admin(kPut, "/rights/revocations"), 2};
+  Typed<Subjects, Seen> node_seen{admin(kGet, "/internal/v1/seen")};
 } kPermissions;
 
 inline constexpr struct Teams {
@@ -94,7 +106,8 @@ inline constexpr struct Teams {
   };
   struct Subject {
     std::string subject{};
-    void fields(this auto& s, auto each) { KR_ADDED(subject) }
+    bool unknown = false;  // also a name that the cluster does not know
+    void fields(this auto& s, auto each) { KR_ADDED(subject) KR_SPARSE(unknown) }
   };
   struct Block {
     std::string digest{}, reason{};
@@ -103,13 +116,15 @@ inline constexpr struct Teams {
   struct Quota {
     std::string repositories{}, size{};
     void fields(this auto& s, auto each) { KR_SPARSE(repositories, size) }
-  };  /// Periods are durations such as "30d".
+  };
+  /// Periods are durations such as "30d".
   struct Retention {
     std::string repositories{}, tags{};
     std::uint64_t newest = 0;
     std::string pushed_within{}, pulled_within{}, untagged{};
+    bool replace = false;
     void fields(this auto& s, auto each) {
-      KR_REQUIRED(repositories) KR_SPARSE(tags, newest, pushed_within, pulled_within, untagged)
+      KR_REQUIRED(repositories) KR_SPARSE(tags, newest, pushed_within, pulled_within, untagged, replace)
     }
   };
 

@@ -1,6 +1,8 @@
 #pragma once
 // Who somebody is by a certificate of the cluster's authority: "kraken://prod/agent/app1". Threads: plain values.
 
+#include <algorithm>
+#include <cctype>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -8,6 +10,13 @@
 namespace kraken::net {
 
 inline constexpr std::string_view kClusterScheme = "kraken://";
+
+/// Whether a certificate can be issued with this cluster name or label.
+inline bool is_identity_word(std::string_view word, std::size_t bytes_max = 64) {
+  return !word.empty() && word.size() <= bytes_max && std::ranges::all_of(word, [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '_' || c == ':';
+  });
+}
 
 struct Identity {
   std::string cluster;

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "config/retention.h"
@@ -19,6 +20,12 @@ struct StoredRetention {
   std::uint64_t newest = 0, pushed_within_s = 0, pulled_within_s = 0, untagged_s = 0;
 
   config::RetentionRule rule() const;
+  bool deletes_like(const StoredRetention& other) const {
+    const auto terms = [](const StoredRetention& one) {
+      return std::tie(one.repositories, one.tags, one.newest, one.pushed_within_s, one.pulled_within_s, one.untagged_s);
+    };
+    return terms(*this) == terms(other);
+  }
   void fields(this auto& s, auto each) {
     KR_REQUIRED(repositories, by, at) KR_SPARSE(tags, newest, pushed_within_s, pulled_within_s, untagged_s)
   }

@@ -2,6 +2,7 @@
 
 #include "config/values.h"
 #include "http/request_info.h"
+#include "src/admin/cluster/subjects.h"
 #include "src/metadata/settings.h"
 #include "src/teams/routes.h"
 
@@ -30,7 +31,7 @@ Result<std::string> robot_name(std::string name) {
 Result<std::chrono::seconds> period_of(const std::string& text, const char* key, std::chrono::seconds fallback,
                                        std::chrono::seconds least) {
   if (text.empty()) return fallback;
-  KR_TRY(const Duration period, config::parse_period(text));
+  KR_TRY(const Duration period, config::parse_duration(text));
   if (period < least || period > kLifetimeMax)
     return fail(Code::kInvalidArgument, "{} must be from {}s to {}d", key, least.count(), kLifetimeMax.count());
   return std::chrono::ceil<std::chrono::seconds>(period);
@@ -44,7 +45,7 @@ Result<> check_owner(const RequestHead& head, const Robot& robot) {
 Result<Applied> renew(Robot& robot, const RequestHead& head, const api::Teams::Robot& request) {
   KR_CHECK(check_owner(head, robot));
   KR_TRY(const auto ttl, period_of(request.ttl, "ttl", std::chrono::seconds(robot.ttl_s), 1s));
-  KR_TRY(const auto overlap, period_of(request.overlap, "overlap", 24h, 0s));
+  KR_TRY(const auto overlap, period_of(request.overlap, "overlap", 0s, 0s));
   robot.ttl_s = static_cast<std::uint64_t>(ttl.count());
   return Applied{.secret = robot.rotate(system_clock().wall(), overlap), .expires = robot.expires};
 }
@@ -106,32 +107,62 @@ net::Task<RobotList> list_tokens(Context& context, const RequestHead& head) {
   co_return list;
 }
 
-net::Task<Applied> set_disabled(Context& context, const RequestHead& head, api::Teams::Subject request) {
-  KR_CO_CHECK(require_authentication(context));
-  std::string subject = access::escape_name(request.subject);
-  if (subject.empty() || subject == access::kAnyone || subject.starts_with("node:") || subject.starts_with("group:") ||
-      subject.contains('*'))
-    co_return fail(Code::kInvalidArgument, "name one subject: user:NAME, robot:NAME or agent:LABEL");
-  if (!subject.starts_with("user:") && !subject.starts_with("agent:") && !subject.starts_with(access::kRobotPrefix))
-    subject.insert(0, "user:");
+/// The known subject that the request names. With `unknown`, all that it may stand for if there is none.
+net::Task<Names> subjects_of(Context& context, api::Teams::Subject request) {
+  access::Gate* const gate = context.service.deps.gate;
+  const admin::RightsDeps deps{.metadata = &context.metadata, .gate = gate, .cluster = &context.cluster};
+  const auto known = co_await admin::find_subjects(deps, request.subject);
+  if (!known && request.unknown) co_return admin::subjects_named(request.subject, gate->issuers());
+  KR_CO_CHECK(known);
+  KR_CO_TRY(std::string subject, admin::only_subject(request.subject, *known));
+  co_return Names{std::move(subject)};
+}
+
+net::Task<> reject_logins(Context& context, std::string subject) {
   const auto row = metadata::kDisabledSubjects.of(subject);
-  if (head.method == http::Method::kDelete) co_return co_await remove_row(context, row, subject + " was not disabled");
-  if (subject == head.subject.name) co_return fail(Code::kConflict, "you cannot disable yourself");
   KR_CO_CHECK(co_await context.metadata.settings().put(row, ""));
-  if (context.service.deps.gate->has_issuer(subject)) {
-    KR_CO_CHECK(co_await await_nodes(context, row));  // so that no node gives a later login
-    KR_CO_CHECK(
-        co_await context.metadata.settings().put(metadata::kLoginsEnded.of(subject), context.metadata.here().time_ms));
-    KR_CO_CHECK(co_await await_nodes(context, metadata::kLoginsEnded.of(subject)));
+  if (!context.service.deps.gate->has_issuer(subject)) co_return Result<>();
+  KR_CO_CHECK(co_await await_nodes(context, row));  // so that no node gives a later login
+  KR_CO_CHECK(
+      co_await context.metadata.settings().put(metadata::kLoginsEnded.of(subject), context.metadata.here().time_ms));
+  KR_CO_CHECK(co_await await_nodes(context, metadata::kLoginsEnded.of(subject)));
+  co_return Result<>();
+}
+
+net::Task<Applied> disable(Context& context, const RequestHead& head, api::Teams::Subject request) {
+  KR_CO_CHECK(require_authentication(context));
+  KR_CO_TRY(const Names subjects, co_await subjects_of(context, std::move(request)));
+  if (std::ranges::count(subjects, head.subject.name) > 0)
+    co_return fail(Code::kConflict, "you cannot disable yourself");
+  for (const std::string& subject : subjects) KR_CO_CHECK(co_await reject_logins(context, subject));
+  co_return co_await await_nodes(context, std::string(metadata::kDisabledSubjects.prefix), {.subjects = subjects});
+}
+
+net::Task<Applied> enable(Context& context, api::Teams::Subject request) {
+  KR_CO_CHECK(require_authentication(context));
+  const auto& kind = metadata::kDisabledSubjects;
+  // A row may also have a name that nobody can have any more.
+  Names named = admin::subjects_named(request.subject, context.service.deps.gate->issuers()).value_or(Names());
+  named.push_back(access::escape_name(request.subject));
+  Applied applied;
+  KR_CO_TRY(const auto rows, co_await context.metadata.settings().list(kind.prefix));
+  for (const metadata::Setting& row : rows)
+    if (std::ranges::count(named, kind.rest_of(row.name)) > 0) applied.subjects.push_back(kind.rest_of(row.name));
+  if (applied.subjects.empty()) {
+    KR_CO_TRY(applied.subjects, co_await subjects_of(context, request));
+    applied.warning = applied.subjects.front() + " was not disabled";
+  } else if (!request.unknown) {
+    KR_CO_TRY(const std::string subject, admin::only_subject(request.subject, applied.subjects));
+    applied.subjects = {subject};
   }
-  KR_CO_TRY(Applied applied, co_await await_nodes(context, row));
-  if (!subject.starts_with("agent:") && !context.service.deps.gate->knows(subject))
-    applied.warning =
-        subject + " has no password, token or issuer; check the name, unless it logs in with a certificate";
-  if (const auto issuers = context.service.deps.gate->issuers(); !applied.warning.empty() && !issuers.empty())
-    applied.warning += fmt::format(". A user of an issuer is named {}{}", access::subject_prefix(issuers.front()),
-                                   subject.substr(subject.find(':') + 1));
-  co_return applied;
+  for (const std::string& subject : applied.subjects)
+    KR_CO_CHECK(co_await context.metadata.settings().erase(kind.of(subject)));
+  co_return co_await await_nodes(context, std::string(kind.prefix), std::move(applied));
+}
+
+net::Task<api::Seen> list_seen(Context& context, api::Permissions::Subjects request) {
+  KR_CO_CHECK(require_authentication(context));
+  co_return admin::seen_here(*context.service.deps.gate, request);
 }
 
 net::Task<NameList> list_disabled(Context& context) {
@@ -149,8 +180,9 @@ void add_account_routes(const Binder& serve) {
   serve(api::kTeams.rotate_token, rotate_token);
   serve(api::kTeams.remove_token, remove_token);
   serve(api::kTeams.disabled, list_disabled);
-  serve(api::kTeams.disable, set_disabled);
-  serve(api::kTeams.enable, set_disabled);
+  serve(api::kTeams.disable, disable);
+  serve(api::kTeams.enable, enable);
+  serve(api::kPermissions.node_seen, list_seen);
 }
 
 }  // namespace kraken::teams

@@ -15,8 +15,9 @@ struct Applied {
   std::optional<WallTime> expires{};
   Names digests{};       // that a block covers
   Names repositories{};  // that were opened
+  Names subjects{};      // that were disabled or enabled
   void fields(this auto& s, auto each) {
-    KR_REQUIRED(behind) KR_SPARSE(warning, secret, expires, digests, repositories)
+    KR_REQUIRED(behind) KR_SPARSE(warning, secret, expires, digests, repositories, subjects)
   }
 };
 

@@ -1,8 +1,10 @@
 // The retention rules that teams set for themselves.
 
+#include "config/expression.h"
 #include "config/values.h"
 #include "http/request_info.h"
 #include "src/core/repository_pattern.h"
+#include "src/metadata/settings.h"
 #include "src/tasks/retention_rules.h"
 #include "src/tasks/stored_retention.h"
 #include "src/teams/routes.h"
@@ -18,7 +20,7 @@ constexpr std::uint64_t kNewestMax = 1'000'000;
 
 Result<std::uint64_t> seconds_of(const std::string& text, const char* name) {
   if (text.empty()) return 0;
-  const auto period = config::parse_period(text);
+  const auto period = config::parse_duration(text);
   if (!period) return std::unexpected(period.error().within(name));
   if (*period < std::chrono::seconds(1) || *period > std::chrono::days(36500))
     return fail(Code::kInvalidArgument, "{}: \"{:.40}\" is not a period such as 12h or 30d", name, text);
@@ -36,7 +38,9 @@ Result<tasks::StoredRetention> rule_of(const RequestHead& head, const api::Teams
   if (!keeps_tags && (!rule.tags.empty() || rule.untagged_s == 0))
     return fail(Code::kInvalidArgument,
                 "say which tags to keep (newest, pushed within or pulled within), or how long to keep untagged images");
-  if (keeps_tags && rule.tags.empty()) rule.tags = ".*";
+  if (keeps_tags && rule.tags.empty())
+    return fail(Code::kInvalidArgument, "say which tags the rule may delete; `--tags '.*'` stands for all");
+  if (keeps_tags) KR_CHECK(config::check_expression(rule.tags));
   KR_CHECK(tasks::RetentionRules::make({rule.rule()}));
   return rule;
 }
@@ -51,8 +55,16 @@ net::Task<Applied> set_retention(Context& context, const RequestHead& head, api:
   const auto rules = context.service.deps.settings.below(kRetentionRules.prefix);
   if (rules.size() >= kRetentionRulesMax && std::ranges::count(rules, row, &metadata::Setting::name) == 0)
     co_return fail(Code::kTooLarge, "the cluster has {} retention rules; remove some", kRetentionRulesMax);
-  KR_CO_CHECK(co_await context.metadata.settings().put(row, rule));
-  co_return co_await await_nodes(context, row, {.warning = config::doubt_of_expression(request.tags)});
+  const auto change = [&](std::optional<tasks::StoredRetention>& stored) -> Result<> {
+    if (stored && stored->deletes_like(rule)) return {};  // setting it again does not put it off
+    if (stored && !request.replace)
+      return fail(Code::kConflict, "{} has another rule, see `kraken retention ls`; pass --replace to change it",
+                  request.repositories);
+    stored = rule;
+    return {};
+  };
+  KR_CO_CHECK(co_await context.metadata.settings().update(row, change));
+  co_return co_await await_nodes(context, row);
 }
 
 net::Task<tasks::StoredRetentions> list_retention(Context& context, const RequestHead& head) {

@@ -16,6 +16,7 @@ struct RevokeArguments {
   std::string host;
   std::string what;
   bool list = false;
+  bool unknown = false;
 };
 
 struct Revocation {
@@ -56,8 +57,9 @@ int list_revocations(const std::string& host, Output output) {
 
 int run_revoke(const RevokeArguments& arguments, Output output) {
   if (arguments.list) return list_revocations(arguments.host, output);
-  const auto revocation = revocation_of(arguments.what);
+  auto revocation = revocation_of(arguments.what);
   if (!revocation) return refused(revocation.error());
+  revocation->certificate.unknown = arguments.unknown;
   return change_rights(arguments.host, api::kPermissions.revoke_certificate(revocation->certificate),
                        "Revoked " + revocation->description);
 }
@@ -71,6 +73,7 @@ void add_cert_revoke(CLI::App& cert, Invocation& invocation) {
       "what", arguments->what,
       "A certificate file, or user:NAME, agent:NAME or node:LABEL for all certificates issued so far to that name");
   command->add_flag("--list", arguments->list, "List revocations")->excludes(what);
+  command->add_flag("--unknown", arguments->unknown, "Accept a name that the cluster does not know")->needs(what);
   add_host_option(*command, arguments->host);
   add_output_option(*command, invocation);
   command->footer(

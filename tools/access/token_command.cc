@@ -11,7 +11,7 @@ namespace kraken::tools {
 namespace {
 
 struct TokenArguments {
-  std::string name, may, ttl, overlap = "1d";
+  std::string name, may, ttl, overlap = "0s";
   std::vector<std::string> on;
 };
 
@@ -24,9 +24,11 @@ Result<int> change_token(const std::shared_ptr<TokenArguments>& arguments, const
   if (!applied.expires) return print_removed(cluster, "token", applied, "Removed token " + name + "\n");
   fmt::print(stderr, "Log in as {} with this password until {}. It is not shown again.\n", name,
              to_rfc3339(*applied.expires));
-  if (route.methods.has(api::kPatch))
-    fmt::print(stderr, "The previous one works for at most another {}.\n",
-               human_duration(in_seconds(config::parse_duration(overlap).value_or(Duration()))));
+  if (route.methods.has(api::kPatch)) {
+    const double seconds = in_seconds(config::parse_duration(overlap).value_or(Duration()));
+    fmt::print(stderr, "The previous one {}.\n",
+               seconds > 0 ? "works for at most another " + human_duration(seconds) : "no longer works");
+  }
   return print_applied(cluster, "token", applied, applied.secret + "\n");
 }
 
@@ -61,8 +63,9 @@ void add_token(CLI::App& app, Invocation& invocation) {
   create->add_option("--on", arguments->on, "Repository pattern; may be repeated")->type_name(kImageName)->required();
   create->add_option("--ttl", arguments->ttl, "Lifetime; 90d by default");
   CLI::App* rotate =
-      add("rotate", "Print a new secret, and restart the lifetime", api::kTeams.rotate_token, " --overlap 2h");
-  rotate->add_option("--overlap", arguments->overlap, "How long the previous secret still works; 1d by default");
+      add("rotate", "Replace the secret, and restart the lifetime", api::kTeams.rotate_token, " --overlap 2h");
+  rotate->add_option("--overlap", arguments->overlap,
+                     "How long the previous secret still works; by default it ends at once");
   rotate->add_option("--ttl", arguments->ttl, "Change the lifetime");
   add("rm", "Remove a token", api::kTeams.remove_token, "");
   add_admin_command(*token, invocation, "ls", "List the tokens that you administer", list_tokens)

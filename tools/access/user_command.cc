@@ -1,9 +1,11 @@
 // kraken user: those who log in. kraken group: who belongs together.
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "src/access/htpasswd.h"
+#include "src/base/printable.h"
 #include "src/core/base64.h"
 #include "tools/access/rights.h"
 #include "tools/command.h"
@@ -17,28 +19,55 @@ struct Words {
   std::string host;
   std::string name;
   std::vector<std::string> who;
+  bool replace = false;
+  bool unknown = false;
 };
 
+/// Nodes get only the hash, so they cannot check this.
+Result<std::string> read_new_password() {
+  constexpr int kCharactersMin = 8;
+  KR_TRY(std::string password, read_password());
+  const auto starts_character = [](unsigned char byte) { return (byte & 0xC0U) != 0x80U; };  // in UTF-8
+  if (std::ranges::count_if(password, starts_character) < kCharactersMin)
+    return fail(Code::kInvalidArgument, "the password is too short; use at least {} characters", kCharactersMin);
+  return password;
+}
+
 int make_line(const Words& words, Output /*output*/) {
-  const auto line = access::line_of(words.name, read_password());
+  const auto password = read_new_password();
+  const auto line = password ? access::line_of(words.name, *password) : password;
   if (!line) return report(line.error(), "user hash");
   fmt::print("{}\n", *line);
   return kExitOk;
 }
 
 /// The password stays here: nodes get its hash.
+Result<api::Saved> put_user(const Words& words) {
+  const AdminSession cluster(words.host);
+  KR_CHECK(cluster.connect(api::kPermissions.put_user.ports));  // the list is also served on another port
+  if (!words.replace) {                                         // before the prompt; the node decides a race
+    KR_TRY(const api::Directory directory, cluster.call(api::kPermissions.list()));
+    if (std::ranges::count(directory.users, words.name, &api::Directory::User::name) > 0)
+      return fail(Code::kConflict, "user {} exists; pass --replace to change their password", words.name);
+  }
+  KR_TRY(const std::string password, read_new_password());
+  KR_TRY(const std::string line, access::line_of(words.name, password));
+  return cluster.call(api::kPermissions.put_user({words.name, words.replace}, line.substr(words.name.size() + 1)));
+}
+
 int add(const Words& words, Output /*output*/) {
-  const auto line = access::line_of(words.name, read_password());
-  if (!line) return report(line.error(), "user add");
-  return change_rights(words.host, api::kPermissions.put_user({words.name}, line->substr(words.name.size() + 1)),
-                       words.name + " can log in with this password");
+  const auto saved = put_user(words);
+  if (saved) return print_saved(*saved, words.name + " can log in with this password");
+  const int code = report(saved.error(), "user add");
+  return saved.error().code == Code::kConflict ? int{kExitChanged} : code;
 }
 
 Result<int> change_password(const AdminSession& cluster) {
   KR_CHECK(cluster.connect(api::kPermissions.change_password.ports));
   auto login = saved_login(cluster.node.host, cluster.node.port);
   if (!login) return fail(Code::kDenied, "log in with your current password first: `kraken login NAME`");
-  const std::string user = login->basic().first, password = read_password();
+  const std::string user = login->basic().first;
+  KR_TRY(const std::string password, read_new_password());
   KR_TRY(const std::string line, access::line_of(user, password));
   api::Call<api::Saved> call = api::kPermissions.change_password();
   call.body = line.substr(user.size() + 1);
@@ -89,8 +118,12 @@ Result<int> set_disabled(const std::shared_ptr<Words>& words, bool disables, con
         list.names.empty() ? "No subject is disabled.\n" : fmt::format("{}\n", fmt::join(list.names, "\n")));
     return kExitOk;
   }
-  KR_TRY(const auto applied, cluster.call((disables ? api::kTeams.disable : api::kTeams.enable)({words->name})));
-  return print_applied(cluster, "user", applied, words->name + (disables ? " is disabled\n" : " is enabled\n"));
+  const auto& route = disables ? api::kTeams.disable : api::kTeams.enable;
+  KR_TRY(const auto applied, cluster.call(route({words->name, words->unknown})));
+  std::string text;
+  for (const std::string& subject : applied.subjects.empty() ? teams::Names{words->name} : applied.subjects)
+    text += printable(subject) + (disables ? " is disabled\n" : " is enabled\n");
+  return print_applied(cluster, "user", applied, text);
 }
 
 int change_group(const Words& words, const auto& route, std::string_view verb) {
@@ -125,7 +158,8 @@ void add_user(CLI::App& app, Invocation& invocation) {
   user->require_subcommand(1);
   auto words = std::make_shared<Words>();
   CLI::App* added = add_verb(*user, invocation, "add",
-                             "Create a user or change their password, read from standard input", words, add);
+                             "Create a user, with a password of at least 8 characters from standard input", words, add);
+  added->add_flag("--replace", words->replace, "Change the password if the user exists; they keep their permissions");
   added->footer("Example:\n  kraken user add alice");
   CLI::App* removed = add_verb(*user, invocation, "remove",
                                "Delete a user and revoke their permissions and certificates", words, remove);
@@ -143,10 +177,14 @@ void add_user(CLI::App& app, Invocation& invocation) {
     const std::string verb = disables ? "disable" : "enable";
     const char* const help = disables ? "Reject a subject's credentials at once, or list the disabled ones"
                                       : "Accept a disabled subject again";
-    add_admin_command(*user, invocation, verb, help, std::bind_front(set_disabled, words, disables))
-        ->footer("Example:\n  kraken user " + verb + " user:https://sso.example.com/carol")
-        ->add_option("subject", words->name, "NAME, user:ISSUER/NAME, robot:NAME or agent:LABEL")
+    CLI::App* command =
+        add_admin_command(*user, invocation, verb, help, std::bind_front(set_disabled, words, disables));
+    command
+        ->add_option("subject", words->name,
+                     "A user's name, also at an issuer; or user:NAME, user:ISSUER/NAME, robot:NAME or agent:LABEL")
         ->required(!disables);
+    command->add_flag("--unknown", words->unknown, "Accept a name that the cluster does not know, for every issuer");
+    command->footer("Example:\n  kraken user " + verb + " carol@example.com");
   }
   CLI::App* hash = add_verb(*user, invocation, "hash",
                             "Print an access.htpasswd line for a password read from standard input", words, make_line);

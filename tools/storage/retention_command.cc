@@ -85,11 +85,10 @@ int run(const Words& words, const AdminSession& cluster) {
 
 Result<int> set_rule(const std::shared_ptr<Words>& words, const AdminSession& cluster) {
   KR_TRY(const auto applied, cluster.call(api::kTeams.set_retention(words->rule)));
-  return print_applied(
-      cluster, "retention", applied,
-      fmt::format(
-          "The rule for {0} applies in 24 hours. To see what it deletes: kraken retention run --dry-run '{0}'\n",
-          words->rule.repositories));
+  return print_applied(cluster, "retention", applied,
+                       fmt::format("The rule for {0} applies 24 hours after its last change. To see what it deletes: "
+                                   "kraken retention run --dry-run '{0}'\n",
+                                   words->rule.repositories));
 }
 
 Result<int> remove_rule(const std::shared_ptr<Words>& words, const AdminSession& cluster) {
@@ -137,11 +136,13 @@ void add_retention(CLI::App& app, Invocation& invocation) {
           ->footer("Example:\n  kraken retention rm 'team-a/**'");
   for (CLI::App* change : {set, remove})
     change->add_option("pattern", rule.repositories, "The repositories of the rule")->type_name(kImageName)->required();
-  set->add_option("--tags", rule.tags, "Delete only tags that match this regular expression (default: all)");
-  set->add_option("--newest", rule.newest, "Keep this many of those tags in each repository");
-  set->add_option("--pushed-within", rule.pushed_within, "Keep those that were pushed within this period");
-  set->add_option("--pulled-within", rule.pulled_within, "Keep those that were pulled within this period");
+  CLI::Option* tags =
+      set->add_option("--tags", rule.tags, "Regular expression of the tags that it may delete; '.*' for all");
+  set->add_option("--newest", rule.newest, "Keep this many of those tags in each repository")->needs(tags);
+  set->add_option("--pushed-within", rule.pushed_within, "Keep those that were pushed within this period")->needs(tags);
+  set->add_option("--pulled-within", rule.pulled_within, "Keep those that were pulled within this period")->needs(tags);
   set->add_option("--untagged", rule.untagged, "Delete images without a tag this long after their push");
+  set->add_flag("--replace", rule.replace, "Replace the rule that the pattern has");
   add_admin_command(*retention, invocation, "ls", "List the stored rules", list_rules)
       ->footer("Example:\n  kraken retention ls");
 }
