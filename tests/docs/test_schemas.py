@@ -83,7 +83,7 @@ def test_every_operation_responds_as_described(cluster):
     call("setQuota", repositories=team, size="1GB")
     call("getUsage", repositories=team)
     call("deleteQuota", repositories=team)
-    call("setRetentionRule", repositories=team, newest=3)
+    call("setRetentionRule", repositories=team, tags=".*", newest=3)
     call("listRetentionRules")
     call("deleteRetentionRule", repositories=team)
     job = call("startPreheat", {"image": f"{app}:v1", "agents": ["*"]})["id"]

@@ -8,8 +8,8 @@ from tests.harness.cluster import Cluster
 from tests.harness.images import digest_of, image_manifest
 from tests.harness.processes import Node
 
-PASSWORD = "geheim"
-HASH = "$2b$04$abcdefghijklmnopqrstuuPWRtT5yx7FBi4dcf6ROhboeNunUrLQ."  # bcrypt of PASSWORD
+PASSWORD = "streng-geheim"
+HASH = "$2b$04$abcdefghijklmnopqrstuupp9CdJQ17NW5a.LCwOC1mAiF0t8nq8m"  # bcrypt of PASSWORD
 RULES = """\
     - {repositories: [team-a/**], to: [user:alice], may: [push, overwrite]}
     - {repositories: [team-b/**], to: [user:bob], may: [push, overwrite, delete]}

@@ -51,6 +51,16 @@ TEST_F(Blobs, ARangeIsAnsweredWith206AndOnlyItsBytes) {
   }
 }
 
+TEST_F(Blobs, NoCacheKeepsAnUnverifiedRange) {
+  const auto digest = blobs_.keep("0123456789");
+  for (const bool verified : {true, false}) {
+    blobs_.verified = verified;
+    for (const char* range : {"bytes=2-5", "bytes=7-", "bytes=0-1,4-5"})
+      EXPECT_EQ(http_->get(url(digest), {{"Range", range}}).header("Cache-Control"), verified ? "max-age=31536000" : "no-store") << range;
+    EXPECT_EQ(http_->get(url(digest)).header("Cache-Control"), "max-age=31536000");
+  }
+}
+
 TEST_F(Blobs, ARangeBehindTheEndIs416WithTheSize) {
   const auto digest = blobs_.keep("0123456789");
   const auto reply = http_->get(url(digest), {{"Range", "bytes=10-11"}});

@@ -19,8 +19,9 @@ namespace kraken::registry::test {
 class MemorySource final : public content::Source {
  public:
   /// Gives at most `step` bytes a call, and fails once `fail_after` bytes were given.
-  MemorySource(std::string content, std::size_t step, std::size_t fail_after)
-      : Source(content.size()), content_(std::move(content)), step_(step), fail_after_(fail_after) {}
+  MemorySource(std::string content, std::size_t step, std::size_t fail_after, bool verified = true)
+      : Source(content.size()), content_(std::move(content)), step_(step), fail_after_(fail_after), verified_(verified) {}
+  bool is_verified() const override { return verified_; }
   Result<> select(http::Range range) override {
     rest_ = range;
     return {};
@@ -37,6 +38,7 @@ class MemorySource final : public content::Source {
   const std::string content_;
   const std::size_t step_;
   const std::size_t fail_after_;
+  const bool verified_;
   std::size_t given_ = 0;
 };
 
@@ -49,6 +51,7 @@ class MemoryBlobs : public content::Blobs, public BlobWriter {
   std::optional<Error> fails;         // the next call of anything
   std::size_t step = SIZE_MAX;        // bytes a source gives at a time
   std::size_t fail_after = SIZE_MAX;  // of a source
+  bool verified = true;               // likewise
   bool elsewhere = false;             // sessions are another node's
   bool room_elsewhere = false;        // another node takes what this one has no room for
   std::optional<Error> forward_error;
@@ -75,7 +78,7 @@ class MemoryBlobs : public content::Blobs, public BlobWriter {
     const std::lock_guard lock(mutex_);
     const auto found = blobs_.find(digest);
     if (found == blobs_.end()) co_return fail(Code::kNotFound, "no blob {}", digest.str());
-    content::SourcePtr source = std::make_unique<MemorySource>(found->second, step, fail_after);
+    content::SourcePtr source = std::make_unique<MemorySource>(found->second, step, fail_after, verified);
     co_return source;
   }
   net::Task<UploadId> start(Repository, std::string) override {

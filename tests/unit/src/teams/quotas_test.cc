@@ -121,6 +121,22 @@ TEST_F(QuotasTest, UntaggedBytesAreWhatDeletingThemFrees) {
   EXPECT_EQ(stored(), before - 4);
 }
 
+TEST_F(QuotasTest, ASignatureGoesWithItsUntaggedImage) {
+  const auto sign = [&](const std::string& seed, const Digest& subject) {
+    push_image_blobs(seed);
+    std::string body = image(seed);
+    body.insert(1, fmt::format(R"("subject":{},)", metadata::test::descriptor(subject, media_type::kOciManifest)));
+    EXPECT_TRUE(push(body, repository(), {}));
+    return Digest::of(body);
+  };
+  const Digest old = push_index({"old"}, tag());
+  const Digest signature = sign("of the platform", Digest::of(image("old")));
+  sign("of the tagged index", push_index({"new"}, tag()));
+  const auto going = run(tasks::find_untagged(client_, repository(), metadata::Read::kLinearizable)).value().value();
+  EXPECT_EQ(going.images, std::vector{old});
+  EXPECT_EQ(going.manifests, (std::set{old, Digest::of(image("old")), signature}));
+}
+
 TEST_F(QuotasTest, OneRepositoryPaysForAnUnreferencedBlob) {
   using Bytes = std::map<std::string, std::uint64_t>;
   const Digest blob = push_blob("layer");
