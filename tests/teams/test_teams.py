@@ -29,16 +29,12 @@ def test_a_flood_meets_its_quota_and_its_space_returns(site):
     for index, image in enumerate(flood):
         assert site.push(BOB, "team-b/ci", f"v{index}", image).status == 201
     for node in site.nodes:
-        wait_for(
-            lambda node=node: re.search(rb"DENIED.*stores 29.*limit is 250", site.upload(BOB, "team-b/other", b"{}", node).body), 20, "the quota is reached"
-        )
+        wait_for(lambda node=node: re.search(rb"DENIED.*stores 29.*limit is 250", site.upload(BOB, "team-b/other", b"{}", node).body), 20, "the quota is reached")
     assert site.ask(site.node, "GET", "/v2/team-b/ci/manifests/v1", BOB).status == 200
 
     stored = 2 + sum(len(image.content) + len(image.manifest) for image in flood)
     usage = site.report("usage")
-    assert {"name": "team-b/**", "stored_bytes": stored, "quota_bytes": 256_000, "pushes": 3, "uploads": 1, "upload_bytes": 5}.items() <= usage["teams"][
-        0
-    ].items()
+    assert {"name": "team-b/**", "stored_bytes": stored, "quota_bytes": 256_000, "pushes": 3, "uploads": 1, "upload_bytes": 5}.items() <= usage["teams"][0].items()
     assert [one["name"] for one in usage["subjects"]] == ["user:bob", "user:alice"]
     own = site.run_as("alice", "usage").stdout
     assert "team-a/**" in own and "team-b" not in own and "bob" not in own
@@ -75,12 +71,7 @@ def test_a_team_at_its_quota_helps_itself(site):
     signature = image_manifest((digest_of(b"{}"), 2), [(digest_of(payload), len(payload))])
     assert site.upload(ALICE | {"User-Agent": "cosign/v3"}, "team-a/app", payload).status == 201
     assert site.upload(ALICE | {"User-Agent": "cosign/v3"}, "team-a/app", b"a layer").status == 403
-    assert (
-        site.ask(
-            site.node, "PUT", f"/v2/team-a/app/manifests/{builds[2].digest.replace(':', '-')}.sig", ALICE | {"Content-Type": OCI_MANIFEST}, signature
-        ).status
-        == 201
-    )
+    assert site.ask(site.node, "PUT", f"/v2/team-a/app/manifests/{builds[2].digest.replace(':', '-')}.sig", ALICE | {"Content-Type": OCI_MANIFEST}, signature).status == 201
 
     def usage():
         return json.loads(site.run_as("alice", "usage -o json").stdout)["teams"][0]
@@ -154,12 +145,7 @@ def test_a_team_administrator_stays_inside_the_team(site):
     site.must("grant", "user:bob", "admin", "team-b/**")
     for repository, login in (("team-a/app", ALICE), ("team-b/app", BOB)):
         assert site.push(login, repository, "v1", Image(1)).status == 201
-    for command in (
-        "repo rm {}/app --yes",
-        "repo undelete {}/app:v1",
-        "preheat start {}/app:v1",
-        "explain access --as user:bob --repository {}/app --verb pull",
-    ):
+    for command in ("repo rm {}/app --yes", "repo undelete {}/app:v1", "preheat start {}/app:v1", "explain access --as user:bob --repository {}/app --verb pull"):
         assert "permission" in site.run_as("bob", command.format("team-a")).stderr
         assert (done := site.run_as("bob", command.format("team-b"))).returncode == 0, done
     assert "no file of the image matches" in site.run_as("bob", "preheat start team-b/app:v1 --include *.json").stdout
@@ -195,9 +181,7 @@ def test_a_blocked_index_stops_everywhere_and_is_found(kraken):
         node, (agent, idle) = cluster.start().nodes[0], cluster.agents
         content = random_bytes(300_000, 1)
         platform, (layer,) = node.push_image("app", "amd64", [content])
-        index = json.dumps(
-            {"schemaVersion": 2, "manifests": [{"mediaType": OCI_MANIFEST, "digest": platform, "size": len(node.pull_manifest("app", platform).body)}]}
-        ).encode()
+        index = json.dumps({"schemaVersion": 2, "manifests": [{"mediaType": OCI_MANIFEST, "digest": platform, "size": len(node.pull_manifest("app", platform).body)}]}).encode()
 
         def push_index():
             return node.registry("PUT", "/v2/app/manifests/v1", body=index, headers={"Content-Type": "application/vnd.oci.image.index.v1+json"})
