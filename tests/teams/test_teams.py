@@ -50,7 +50,9 @@ def test_a_flood_meets_its_quota_and_its_space_returns(site):
     assert site.upload(BOB, "team-b/ci", random_bytes(200_000, 10)).status == 201
     site.restart_nodes()
     assert b"kraken gc free 'team-b/**'" in site.upload(BOB, "team-b/ci", random_bytes(200_000, 11), site.nodes[1]).body
-    assert site.cli("gc", "free", "team-b/**").returncode != 0, "it needs a confirmation"
+    unconfirmed = site.cli("gc", "free", "team-b/**")
+    assert unconfirmed.returncode != 0 and "2 deleted images can then no longer be undeleted" in unconfirmed.stderr, unconfirmed
+    assert "5 blobs" in site.must("gc", "free", "team-b/**", "--dry-run")
     assert "5 blobs" in site.must("gc", "free", "team-b/**", "--yes")
     assert [any(node.has_file(image.layer) for node in site.nodes) for image in flood] == [True, False, False]
     assert site.push(BOB, "team-b/ci", "v1", flood[1]).status == 201
@@ -82,10 +84,10 @@ def test_a_team_at_its_quota_helps_itself(site):
     assert site.push_build(ALICE, "team-a/app", "next", builds[3]).status == 201
 
     assert site.push(BOB, "team-b/app", "old", Image(1)).status == site.push(BOB, "team-b/app", "new", Image(2)).status == 201
-    site.must("retention", "set", "team-b/**", "--newest", "1")
-    assert "permission" in site.run_as("alice", "retention set team-b/** --newest 5").stderr
+    site.must("retention", "set", "team-b/**", "--tags", ".*", "--newest", "1")
+    assert "permission" in site.run_as("alice", "retention set team-b/** --tags .* --newest 5").stderr
     assert "which tags to keep" in site.run_as("alice", "retention set team-a/** --tags pr-.*").stderr
-    assert site.run_as("alice", "retention set team-a/** --newest 1").returncode == 0
+    assert site.run_as("alice", "retention set team-a/** --tags .* --newest 1").returncode == 0
     assert "team-b" not in site.run_as("alice", "retention ls").stdout
     assert "1 tag and 0 manifests deleted" in site.run_as("alice", "retention run --yes team-a/**").stdout
     assert [site.get(f"/v2/{name}", basic("replicator")).status for name in ("team-a/app/manifests/latest", "team-b/app/manifests/old")] == [404, 200]
@@ -167,7 +169,7 @@ def test_a_team_administrator_stays_inside_the_team(site):
     logins = [bearer(site.node, basic("ci", secret), "repository:team-b/app:pull,push") for secret in (first, second)]
     assert [site.push(login, "team-b/app", "v2", Image(2)).status for login in logins] == [201, 201]
     wait_for(lambda: site.report("token", "ls")["tokens"][0]["last_used"], 30, "the use is recorded", interval=0.5)
-    site.must("token", "rotate", "ci", "--overlap", "0s")
+    site.must("token", "rotate", "ci")
     assert [site.get("/v2/team-b/app/manifests/v1", login).status for login in logins] == [401, 401]
     assert b"expired" in site.get("/token", basic("ci", second)).body
     assert second not in json.dumps(site.audit_records()) + site.node.log_text()
