@@ -36,10 +36,10 @@ net::Task<void> answer(Exchange& exchange, int status, const json& body) {
 }
 
 net::Task<void> tell_authority(Joining& joining, Exchange& exchange) {
-  KR_CO_TRY(const std::string authority, joining.authority());
+  KR_CO_TRY(const auto authority, joining.authority());
   KR_CO_TRY(const std::string issuer, co_await joining.issuer());
-  co_return co_await answer(exchange, 200,
-                            {{"authority", authority}, {"authorities", joining.authorities()}, {"issuer", issuer}});
+  co_return co_await answer(
+      exchange, 200, {{"authority", authority.text}, {"authorities", joining.authorities()}, {"issuer", issuer}});
 }
 
 net::Task<void> join(Joining& joining, Exchange& exchange) {
@@ -86,7 +86,7 @@ net::Task<void> add(Joining& joining, Exchange& exchange) {
         Code::kInvalidArgument,
         "a join token requires an ID, the hash of its secret, 1 to {} uses and a lifetime of at most {} seconds",
         kUsesMax, kSecondsMax);
-  KR_CO_TRY(const std::string authority, joining.fingerprint());
+  KR_CO_TRY(const auto authority, joining.authority());
   const auto replaces = body.find("replaces");
   if (const auto& audit = exchange.request().audit) audit->note("join_token", form.id);
   KR_CO_CHECK(co_await joining.tokens().add({.id = form.id,
@@ -94,7 +94,8 @@ net::Task<void> add(Joining& joining, Exchange& exchange) {
                                              .uses = static_cast<std::uint32_t>(uses),
                                              .until = system_clock().wall() + seconds(lasts),
                                              .replaces = replaces != body.end() && *replaces == true}));
-  co_return co_await answer(exchange, 201, {{"authority", authority}});
+  co_return co_await answer(exchange, 201,
+                            {{"authority", authority.fingerprint}, {"install", joining.install_command()}});
 }
 
 net::Task<void> revoke(Joining& joining, Exchange& exchange) {

@@ -46,6 +46,7 @@ Joining::Joining(const Options& options, std::shared_ptr<const net::Certificates
       lifetime_max_(options.lifetime_max),
       has_revocations_(options.has_revocations),
       node_addresses_(options.node_addresses),
+      install_command_(options.install_command),
       shared_(secret_of(options.shared_secret)),
       certificates_(std::move(certificates)),
       pool_(pool),
@@ -55,19 +56,12 @@ Joining::Joining(const Options& options, std::shared_ptr<const net::Certificates
       turns_(1, kWaitingMax),
       reserved_(kObservedMax) {}
 
-Result<std::string> Joining::authority() const {
-  const net::TlsFiles own = certificates_->files();
+Result<net::Certificates::Root> Joining::authority() const {
   if (certificates_->identity().empty() || folder_.empty())
     return fail(
         Code::kUnsupported,
         "this node cannot enroll agents: tls.dir has no node certificate; create one with `kraken cert issue node`");
-  return net::root_of(own.certificate, own.authorities, system_clock().wall());
-}
-
-Result<std::string> Joining::fingerprint() const {
-  KR_TRY(const std::string root, authority());
-  KR_TRY(const auto facts, net::read_certificates({.path = "ca.crt", .text = root}));
-  return facts.front().fingerprint;
+  return certificates_->root();
 }
 
 /// Read each time: it comes and goes with the files.
@@ -141,13 +135,13 @@ net::Task<Joining::Right> Joining::right_of(const Asked& asked, std::string addr
       right = std::unexpected(token.error());
     }
   } else if (shared_) {
-    KR_CO_TRY(const std::string root, fingerprint());
+    KR_CO_TRY(const auto root, authority());
     // Whoever has the secret of all could be any of them anyway, and hosts that are set up anew have a new key.
-    if (equal_secrets(asked.proof, shared_->proof(SharedSecret::Side::kAgent, root, asked.request)))
+    if (equal_secrets(asked.proof, shared_->proof(SharedSecret::Side::kAgent, root.fingerprint, asked.request)))
       right = Right{.label = asked.label,
                     .by = std::string(kSharedSecret),
                     .token = {},
-                    .proof = shared_->proof(SharedSecret::Side::kNode, root, asked.request),
+                    .proof = shared_->proof(SharedSecret::Side::kNode, root.fingerprint, asked.request),
                     .replaces = true};
   }
   if (right) guesses_.was_right(address, what);

@@ -34,16 +34,17 @@ class Joining {
     Duration grace{};                                             // enrollment.grace
     Duration lifetime_max{};                                      // enrollment.certificate_lifetime_max
     std::function<bool()> has_revocations = [] { return true; };  // false until the node has loaded them
+    /// Prints the install script for new hosts. "": this node serves none.
+    std::function<std::string()> install_command = [] { return std::string(); };
   };
   /// All of them outlive it. `loop`: where agents wait for their turn.
   Joining(const Options& options, std::shared_ptr<const net::Certificates> certificates, metadata::Settings settings,
           net::FilePool& pool, net::Executor loop);
 
-  /// The certificate of the authority that has signed this node's, in PEM: by it agents know this cluster.
-  /// kUnsupported: the node has none.
-  Result<std::string> authority() const;
-  /// The same in a token: its SHA-256.
-  Result<std::string> fingerprint() const;
+  /// The authority that has signed this node's certificate: by it agents know this cluster. kUnsupported: the node has
+  /// none.
+  Result<net::Certificates::Root> authority() const;
+  std::string install_command() const { return install_command_(); }
 
   struct Asked {
     std::string request;                      // net::ask_for_certificate
@@ -101,6 +102,7 @@ class Joining {
   const Duration lifetime_max_;
   const std::function<bool()> has_revocations_;
   const std::function<std::vector<std::string>()> node_addresses_;
+  const std::function<std::string()> install_command_;
   const std::unique_ptr<const SharedSecret> shared_;  // null: there is none
   const std::shared_ptr<const net::Certificates> certificates_;
   net::FilePool& pool_;

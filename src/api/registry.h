@@ -65,10 +65,12 @@ inline constexpr struct Credentials {
   Route token{{kGet, kPost}, "/token", kNodePorts, kAnybody, kLogIn, kUber};
   Route agent_token{{kGet, kPost}, "/token", kAgentPorts, kAnybody, kLogIn, kUber};
   Route sso{kGet, "/sso", kNodePorts, kAnybody, kShow, kUber};
-  Route install_script{kGet, "/install", kRegistryPort, kAnybody, kProbe, kUber};
+  Route install_script{kGet, "/install", kRegistryPort, kAnybody, kShow, kUber};
   Route install_package{kGet, "/install/package", kRegistryPort, kAnybody, kReadBlob, kUber};
   Route authority{kGet, "/join", kIndexPorts, kAnybody, kShow, kUber};
   Route join{kPost, "/join", kIndexPorts, kAnybody, kEnroll, kUber};
+  Route node_authority{kGet, "/join/node", kAdminPort, kAnybody, kShow, kUber};
+  Route join_node{kPost, "/join/node", kAdminPort, kAnybody, kEnroll, kUber};
   Route list_join_tokens{kGet, "/join/tokens", kIndexPorts, kAdmin, kShow, kUber};
   Route add_join_token{kPost, "/join/tokens", kIndexPorts, kAdmin, kAdminister, kUber};
   Route revoke_join_token{kDelete, "/join/tokens/<id>", kIndexPorts, kAdmin, kAdminister, kUber};

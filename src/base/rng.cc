@@ -6,6 +6,7 @@
 #include <cerrno>
 
 #include "src/base/assert.h"
+#include "src/base/hex.h"
 
 namespace kraken {
 namespace {
@@ -63,6 +64,12 @@ std::uint64_t random_seed() {
   std::uint64_t seed = 0;
   random_bytes(std::as_writable_bytes(std::span(&seed, 1)));
   return seed;
+}
+
+std::string random_hex(std::size_t bytes) {
+  std::string raw(bytes, '\0');
+  random_bytes(std::as_writable_bytes(std::span(raw)));
+  return to_hex(std::string_view(raw));
 }
 
 }  // namespace kraken

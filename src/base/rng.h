@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <span>
+#include <string>
 
 namespace kraken {
 
@@ -25,5 +26,7 @@ class Rng {
 /// Fills from the kernel's generator. Never fails on Linux after boot.
 void random_bytes(std::span<std::byte> out);
 std::uint64_t random_seed();
+/// So many bytes of that generator, in hexadecimal.
+std::string random_hex(std::size_t bytes);
 
 }  // namespace kraken

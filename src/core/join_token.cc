@@ -52,7 +52,8 @@ SharedSecret::SharedSecret(std::string_view text) : key_(32, '\0') {
 }
 
 std::string SharedSecret::proof(Side side, std::string_view authority, std::string_view request) const {
-  const std::string_view who = side == Side::kAgent ? "agent" : "node";
+  constexpr std::array<std::string_view, 4> kSides{"agent", "node", "seeker", "holder"};
+  const std::string_view who = kSides.at(static_cast<std::size_t>(side));
   return to_hex(hmac_sha256(key_, fmt::format("{}\n{}\n{}", who, authority, request)));
 }
 

@@ -20,14 +20,15 @@ struct JoinToken {
   std::string str() const;
 };
 
-/// One secret for nodes and agents. It never leaves a process: each side shows the other that it has it. What it shows
+/// AUTH_SECRET or cluster.token. It never leaves a process: each side shows the other that it has it. What it shows
 /// is good for one authority and one request, so that whoever sits between them can do nothing with it but guess.
 class SharedSecret {
  public:
   /// Takes a tenth of a second and 32 MB, for us as for each guess of others.
   explicit SharedSecret(std::string_view text);
 
-  enum class Side { kAgent, kNode };
+  /// An agent enrolls at a node. A node without the CA (kSeeker) asks another one (kHolder) for it.
+  enum class Side { kAgent, kNode, kSeeker, kHolder };
   /// `authority` as in JoinToken: the one that this side sees. Hexadecimal.
   std::string proof(Side side, std::string_view authority, std::string_view request) const;
 

@@ -148,6 +148,8 @@ void check_certificates(const config::Tls& tls, const std::string& role, Finding
   const std::string key = tls.with_files_of(role).server.key.path;
   if (::access(key.c_str(), R_OK) != 0 && errno == EACCES)
     return findings.skipped("tls", "this user cannot read " + key);
+  if (tls.is_generated && ::access(key.c_str(), F_OK) != 0)
+    return findings.skipped("tls", "the node has not generated its certificate yet");
   log::configure(log::Level::kError, log::Format::kConsole, "doctor");
   config::Tls needed = tls;
   needed.server.disabled = false;  // or a certificate that cannot be used would do

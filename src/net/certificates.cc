@@ -79,6 +79,13 @@ Result<std::shared_ptr<Certificates>> Certificates::open(const config::Tls& tls,
   return out;
 }
 
+Result<std::shared_ptr<Certificates>> Certificates::in_memory(const TlsFiles& files) {
+  std::shared_ptr<Certificates> out(new Certificates(config::Tls{}, config::Tls::End{}));
+  KR_TRY(out->server_, TlsServer::make(files));
+  out->files_ = files;
+  return out;
+}
+
 void Certificates::refresh() {
   if (!has_files(tls_)) return;
   if (const auto looked = look(); !looked)
@@ -180,6 +187,13 @@ std::string Certificates::identity() const {
 TlsFiles Certificates::files() const {
   const std::scoped_lock lock(mutex_);
   return files_;
+}
+
+Result<Certificates::Root> Certificates::root() const {
+  const TlsFiles own = files();
+  KR_TRY(const std::string text, root_of(own.certificate, own.authorities, system_clock().wall()));
+  KR_TRY(const auto facts, read_certificates({.path = "ca.crt", .text = text}));
+  return Root{.text = text, .fingerprint = facts.front().fingerprint};
 }
 
 bool Certificates::takes_plain() const {

@@ -26,6 +26,9 @@ class Certificates {
   /// plain connections are taken all the same the log says so, and the process goes on with these alone. Blocks.
   static Result<std::shared_ptr<Certificates>> open(const config::Tls& tls, const std::string& role);
 
+  /// Only serves, with these, and reads no file.
+  static Result<std::shared_ptr<Certificates>> in_memory(const TlsFiles& files);
+
   /// For a connection that begins now. Null: there is no certificate, and plain connections alone.
   std::shared_ptr<const TlsServer> server() const;
   /// For who is dialled within the cluster. Null: plainly, as where there is neither a certificate nor an authority.
@@ -39,6 +42,12 @@ class Certificates {
   Trust& trust() const { return *trust_; }
   /// What `server` is made of.
   TlsFiles files() const;
+  struct Root {
+    std::string text;  // PEM
+    std::string fingerprint;
+  };
+  /// The CA that has signed our certificate, by which others know the cluster. kNotFound.
+  Result<Root> root() const;
   /// Whether others than this machine may come without TLS.
   bool takes_plain() const;
   /// Whether one who refuses TLS is dialled without it: while tls.server.disabled says that this network may see what

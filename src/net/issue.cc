@@ -26,6 +26,7 @@ using openssl::reason;
 namespace {
 
 constexpr int kSerialBytes = 16;
+constexpr std::size_t kHostBytesMax = 254;
 
 using Extension = std::unique_ptr<X509_EXTENSION, openssl::Release<X509_EXTENSION_free>>;
 using Request = std::unique_ptr<X509_REQ, openssl::Release<X509_REQ_free>>;
@@ -102,13 +103,10 @@ Result<Issued> written(X509* certificate, EVP_PKEY* key, const std::string& pass
 }
 
 /// What would mean something else in a list of names or in an identity.
-Result<> check_word(const std::string& what, const std::string& word) {
-  const bool is_good = !word.empty() && word.size() <= 64 && std::ranges::all_of(word, [](unsigned char c) {
-    return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '_' || c == ':';
-  });
-  if (is_good) return {};
-  return fail(Code::kInvalidArgument, "invalid {} \"{}\": use up to 64 letters, digits, '.', '-', '_' or ':'", what,
-              word);
+Result<> check_word(const std::string& what, const std::string& word, std::size_t bytes_max = 64) {
+  if (is_identity_word(word, bytes_max)) return {};
+  return fail(Code::kInvalidArgument, "invalid {} \"{}\": use up to {} letters, digits, '.', '-', '_' or ':'", what,
+              word, bytes_max);
 }
 
 /// An authority that can sign now.
@@ -175,7 +173,7 @@ Result<Issued> issue(const TlsFiles& authority, const CertificateRequest& reques
   std::string names = fmt::format("URI:{}/{}/{}", signer.identity, request.role, request.label);
   if (request.role == "node") names += fmt::format(",DNS:{}", config::kNodesName);
   for (const std::string& host : request.hosts) {
-    KR_CHECK(check_word("host", host));
+    KR_CHECK(check_word("host", host, kHostBytesMax));
     names += fmt::format(",{}:{}", config::is_address(host) ? "IP" : "DNS", host);
   }
   const Body body{.common_name = request.label,
@@ -186,7 +184,8 @@ Result<Issued> issue(const TlsFiles& authority, const CertificateRequest& reques
                                  {NID_subject_key_identifier, "hash"},
                                  {NID_authority_key_identifier, "keyid:always"},
                                  {NID_subject_alt_name, names}}};
-  KR_TRY(const Key key, new_key());
+  KR_TRY(const Key key, request.key.empty() ? new_key() : Result<Key>(openssl::read_key(request.key, {})));
+  if (!key) return fail(Code::kInvalidArgument, "cannot read the private key of {}: {}", request.label, reason());
   KR_TRY(const Certificate certificate, sign(body, key.get(), signer.certificate.get(), signer.key.get(), now));
   return written(certificate.get(), key.get(), {});
 }

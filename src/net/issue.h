@@ -24,6 +24,7 @@ struct CertificateRequest {
   std::string label;               // of the node, host or person
   std::vector<std::string> hosts;  // names and addresses under which it is dialled; none: it serves nobody
   Duration lifetime{};
+  std::string key = {};  // to be certified again; empty: a new one
 };
 /// Signed by that authority, for its cluster, and not longer than the authority lives.
 Result<Issued> issue(const TlsFiles& authority, const CertificateRequest& request, WallTime now);

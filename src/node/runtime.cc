@@ -1,6 +1,8 @@
 #include "src/node/runtime.h"
 
+#include "src/access/founding/administrator.h"
 #include "src/admin/health/problems.h"
+#include "src/base/backoff.h"
 #include "src/base/log.h"
 #include "src/node/placement.h"
 
@@ -13,6 +15,10 @@ Result<> Runtime::open() {
   loops = std::make_unique<net::Loops>(config.threads.loop_count());
   jobs_loop = &loops->next();
   pool = std::make_unique<net::FilePool>(config.threads.file_count(), config.threads.files_queue);
+  if (config.tls.is_generated) {
+    renewal = std::make_unique<access::Renewal>(config, label);
+    KR_CHECK(renewal->run());
+  }
   KR_TRY(certificates, net::Certificates::open(config.tls, "node"));
   KR_CHECK(check_identity());
   if (config.access.is_on()) {
@@ -29,6 +35,7 @@ Result<> Runtime::open() {
                   own_address->watch(own_address->told(),
                                      [](const net::ToldAddress&) -> net::Task<void> { co_return Result<>{}; }));
   watching->spawn("node.certificates", certificates->watch(*pool));
+  if (renewal) watching->spawn("node.renewal", renewal->watch(*pool));
   if (gate) watching->spawn("node.access", gate->watch(*pool));
   return {};
 }
@@ -44,7 +51,33 @@ Result<void> Runtime::check_identity() const {
               identity.empty() ? "has no node identity" : "belongs to " + identity, label, label, config.node.host);
 }
 
+void Runtime::record_authority() const {
+  const auto root = certificates->root();
+  if (!root || certificates->identity().empty()) return;
+  log::info("tls.authority", "sha256={}", root->fingerprint);
+  if (const auto noted = access::TlsDirectory(config).record_authority(root->text); !noted)
+    log::warn("tls.authority_not_recorded", "error=\"{}\"", noted.error().detail);
+}
+
+net::Task<> Runtime::ensure_administrator(metadata::Settings settings) const {
+  KR_CO_TRY(const auto members, config::members(config));
+  if (!gate || !config.tls.is_generated || members.front().label != label) co_return Result<>{};
+  // The grant must not go to somebody else of that name.
+  if (gate->is_in_users_file(access::kAdministrator)) co_return Result<>{};
+  const std::filesystem::path password_file = std::filesystem::path(config.tls.dir) / "admin.password";
+  constexpr Backoff kRetries{std::chrono::milliseconds(100), std::chrono::seconds(1)};
+  std::string logged;
+  for (Duration pause = kRetries.min;; pause = kRetries.next(pause)) {
+    const auto done = co_await access::create_administrator(settings, password_file, *pool);
+    if (done || done.error().code == Code::kCancelled) co_return done;
+    if (!done.error().retryable() && std::exchange(logged, done.error().detail) != done.error().detail)
+      log::warn("access.no_administrator", "error=\"{}\"", logged);
+    KR_CO_CHECK(co_await net::sleep_for(pause));
+  }
+}
+
 void Runtime::read_certificates() {
+  if (renewal) renewal->refresh();
   certificates->refresh();
   if (gate) gate->refresh();
 }
@@ -59,8 +92,6 @@ void Runtime::reload(const config::NodeConfig& changed) {
     set_peer_access(changed);
     if (const auto taken = gate->take(changed.access); !taken)
       log::error("access.not_taken", "what=\"keeping the previous permissions\" error=\"{}\"", taken.error().detail);
-  } else if (changed.access.is_on()) {
-    log::warn("access.next_start", "what=\"authentication stays disabled until this node restarts\"");
   }
 }
 

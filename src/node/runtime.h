@@ -7,7 +7,9 @@
 
 #include "config/load.h"
 #include "http/client.h"
+#include "src/access/founding/renewal.h"
 #include "src/access/gate.h"
+#include "src/metadata/settings.h"
 #include "src/net/certificates.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
@@ -22,6 +24,10 @@ class Runtime {
   Result<> open();
   void reload(const config::NodeConfig& changed);
   void read_certificates();
+  /// Logs the CA's fingerprint, and notes the CA in the metadata directory, which must exist.
+  void record_authority() const;
+  /// On the first node of a cluster with logins and generated certificates. Tries until it succeeds or is cancelled.
+  net::Task<> ensure_administrator(metadata::Settings settings) const;
 
   const config::NodeConfig config;  // as it was at startup
   const MonotonicTime started = system_clock().monotonic();
@@ -29,6 +35,7 @@ class Runtime {
   std::unique_ptr<net::Loops> loops;
   net::Loop* jobs_loop = nullptr;  // shared by the background jobs that call each other
   std::unique_ptr<net::FilePool> pool;
+  std::unique_ptr<access::Renewal> renewal;  // null unless the certificates are generated
   std::shared_ptr<net::Certificates> certificates;
   std::shared_ptr<access::Gate> gate;    // null without authentication
   std::atomic<bool> checks_peers{true};  // p2p.access

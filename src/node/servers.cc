@@ -20,8 +20,11 @@ Result<> Servers::open() {
           .node_addresses = [this] { return membership_.node_addresses(); },
           .grace = config_.enrollment.grace,
           .lifetime_max = config_.enrollment.certificate_lifetime_max,
-          .has_revocations = [this] { return !runtime_.gate || !runtime_.gate->shared_state().empty(); }},
+          .has_revocations = [this] { return !runtime_.gate || !runtime_.gate->shared_state().empty(); },
+          .install_command = [this] { return install_command(); }},
       runtime_.certificates, metadata_.client->settings(), *runtime_.pool, runtime_.loops->at(0).executor());
+  keys_exchange_ =
+      std::make_unique<access::KeysExchange>(config_, runtime_.label, runtime_.certificates, *runtime_.pool);
   registry_aliases_ = std::make_unique<proxy::ClusterAliases>(*metadata_.client);
   mirrors_ = std::make_unique<Mirrors>(external_.backends.get(), config_, [this] {
     std::vector<std::string> hosts;
@@ -134,6 +137,7 @@ admin::StatusDeps Servers::status_deps() {
 }
 
 Result<> Servers::start_admin() {
+  runtime_.record_authority();
   KR_CHECK(admin_server_->listen(runtime_.own_address->listen(), config_.admin.port));
   return {};
 }
@@ -170,6 +174,7 @@ void Servers::stop_admin() { admin_server_->stop(std::chrono::milliseconds(200))
 
 void Servers::reload(const config::NodeConfig& config) {
   mirrors_->reload(config.registry);
+  if (runtime_.renewal) runtime_.renewal->set_registry_names(config.registry.names);
   const std::scoped_lock lock(install_mutex_);
   install_ = config.install;
 }
@@ -179,7 +184,8 @@ Result<Installer> Servers::installer() const {
   for (const admin::StatusMember& member : membership_.status_members())
     if (!member.leaves) out.nodes.push_back(member.host);
   if (runtime_.certificates->server() != nullptr) {
-    KR_TRY(out.ca, joining_->authority());
+    KR_TRY(const auto root, joining_->authority());
+    out.ca = root.text;
   }
   const std::scoped_lock lock(install_mutex_);
   if (install_.package.empty())
@@ -187,6 +193,13 @@ Result<Installer> Servers::installer() const {
   KR_TRY(out.package, Digest::parse(install_.package));
   out.defaults = install_.defaults;
   return out;
+}
+
+std::string Servers::install_command() const {
+  if (!installer()) return {};
+  const std::string host = membership_.own_host();
+  return fetch_command(config_, config::is_every_address(host) ? runtime_.own_address->told().text : host,
+                       *runtime_.certificates);
 }
 
 }  // namespace kraken::node

@@ -7,6 +7,7 @@
 
 #include "http/client_outcomes.h"
 #include "http/server.h"
+#include "src/access/founding/exchange.h"
 #include "src/access/joining.h"
 #include "src/base/last_hour.h"
 #include "src/build_index/store.h"
@@ -53,6 +54,7 @@ class Servers {
   void add_role_routes(http::Router& router);
   http::Rules rules(http::Ports ports);
   Result<Installer> installer() const;
+  std::string install_command() const;
 
   Runtime& runtime_;
   Membership& membership_;
@@ -69,6 +71,7 @@ class Servers {
   mutable std::mutex install_mutex_;
   config::NodeConfig::Install install_ = config_.install;
   std::unique_ptr<access::Joining> joining_;
+  std::unique_ptr<access::KeysExchange> keys_exchange_;
   std::unique_ptr<proxy::ClusterReferrers> registry_referrers_;
   console::RateHistory rates_;
   std::unique_ptr<proxy::ClusterAliases> registry_aliases_;

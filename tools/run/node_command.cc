@@ -5,17 +5,14 @@
 
 #include <CLI/CLI.hpp>
 #include <cerrno>
-#include <condition_variable>
 #include <cstdio>
 #include <fstream>
-#include <mutex>
 #include <span>
 #include <thread>
 #include <utility>
 
 #include "config/load.h"
 #include "config/shared_secret.h"
-#include "src/access/gate.h"
 #include "src/agent/access/joining.h"
 #include "src/agent/agent.h"
 #include "src/base/log.h"
@@ -26,6 +23,8 @@
 #include "src/node/node.h"
 #include "tools/command.h"
 #include "tools/host_config.h"
+#include "tools/run/founding_wait.h"
+#include "tools/run/narrator.h"
 #include "tools/run/service_manager.h"
 #include "tools/run/signals.h"
 #include "tools/run/watchers.h"
@@ -93,12 +92,11 @@ config::LoadOptions load_options(const Words& words, const std::string& role) {
   config::LoadOptions options;
   options.file = words.file;
   if (!words.secrets.empty()) options.secrets = words.secrets;
-  if (std::string zone; std::ifstream(words.zone_file) >> zone)
-    options.overrides.emplace_back(role + ".zone", "\"" + zone + "\"");
-  for (const auto& [key, value] : words.stock) options.overrides.emplace_back(key, "\"" + value + "\"");
-  if (!words.host.empty()) options.overrides.emplace_back(role + ".host", "\"" + words.host + "\"");
+  if (std::string zone; std::ifstream(words.zone_file) >> zone) options.overrides.emplace_back(role + ".zone", zone);
+  options.overrides.insert(options.overrides.end(), words.stock.begin(), words.stock.end());
+  if (!words.host.empty()) options.overrides.emplace_back(role + ".host", words.host);
   if (words.replace) options.overrides.emplace_back("raft.replace", "true");
-  if (!words.label.empty()) options.overrides.emplace_back("node.label", "\"" + words.label + "\"");
+  if (!words.label.empty()) options.overrides.emplace_back("node.label", words.label);
   return options;
 }
 
@@ -126,7 +124,6 @@ template <class C>
 void warn_of(const config::Loaded<C>& loaded, const Words& words) {
   for (const std::string& option : words.ignored) log::warn("option.ignored", "{}", option);
   for (const std::string& warning : loaded.warnings) log::warn("config.ignored", "{}", warning);
-  for (const std::string& doubt : loaded.doubts) log::warn("config.doubtful", "{}", doubt);
 }
 
 std::string in_one_line(std::string text) {
@@ -172,48 +169,6 @@ int prefer_batches() {
   return ::sched_setscheduler(0, SCHED_BATCH, &none) == 0 ? 0 : errno;
 }
 
-/// Says whom the node waits for, after a second and again every ten, and when it is ready.
-class Narrator {
- public:
-  explicit Narrator(const node::Node& node) : thread_([&node](const std::stop_token& stop) { run(node, stop); }) {}
-
- private:
-  static void run(const node::Node& node, const std::stop_token& stop) {
-    constexpr Duration kLook = std::chrono::milliseconds(100);
-    constexpr Duration kLookWhenReady = std::chrono::seconds(1);  // each look wakes the group loop
-    constexpr Duration kPatience = std::chrono::seconds(1);
-    constexpr Duration kRepeat = std::chrono::seconds(10);
-    bool ready = false;
-    std::string refuses;  // pushes, and why, though it is ready
-    MonotonicTime tell = system_clock().monotonic() + kPatience;
-    while (!stop.stop_requested()) {
-      const std::string waits_for = node.not_ready();
-      const MonotonicTime now = system_clock().monotonic();
-      if (waits_for.empty()) {
-        if (!ready) log::info("node.ready", "label={}", node.label());
-        const std::string before = std::exchange(refuses, node.takes_no_pushes());
-        if (!refuses.empty() && refuses != before)
-          log::warn("node.takes_no_pushes", "label={} why=\"{}\"", node.label(), refuses);
-        if (!ready || refuses != before)
-          tell_service_manager(refuses.empty() ? "STATUS=ready" : "STATUS=ready, but " + refuses);
-        tell = now + kPatience;
-      } else if (now >= tell) {
-        log::info("node.waiting", "label={} for=\"{}\"", node.label(), waits_for);
-        tell_service_manager("STATUS=waiting: " + waits_for);
-        tell = now + kRepeat;
-      }
-      ready = waits_for.empty();
-      sleep(ready ? kLookWhenReady : kLook, stop);
-    }
-  }
-  static void sleep(Duration time, const std::stop_token& stop) {
-    std::mutex mutex;
-    std::unique_lock lock(mutex);
-    std::condition_variable_any().wait_for(lock, stop, time, [] { return false; });
-  }
-  std::jthread thread_;
-};
-
 int run_node(const Words& words) {
   block_stop_signals();
   block_reload_signal();
@@ -224,9 +179,7 @@ int run_node(const Words& words) {
   auto label = config::own_label(loaded->config, config::host_identity());
   if (!label) return report(label.error()), kExitConfig;
   if (const auto secret = config::shared_secret(); !secret) return report(secret.error()), kExitConfig;
-  if (const auto files = access::check_files(loaded->config.access); !files) return report(files.error()), kExitConfig;
-  if (const auto files = check_tls_files(loaded->config.tls, "node"); !files)
-    return report(files.error(), "tls"), kExitConfig;
+  if (const auto files = check_node_files(loaded->config); !files) return report(files.error()), kExitConfig;
   config::NodeConfig running = loaded->config;
   const int refused = prefer_batches();
   log::configure(level_of(running.log), format_of(running.log), "node " + *label);
@@ -234,6 +187,8 @@ int run_node(const Words& words) {
   if (refused != 0) log::warn("node.scheduler", "errno={} what=\"keeping the default scheduling policy\"", refused);
   warn_of(*loaded, words);
   raise_descriptor_limit();
+  FoundingWait founding;
+  if (const auto code = founding.run(running, *label)) return *code;
   std::optional<Error> refusal;  // read only while the node does not run
   auto opened = node::Node::open(std::move(loaded->config), [&refusal](const Error& why) {
     refusal = why;
@@ -247,12 +202,14 @@ int run_node(const Words& words) {
   // starts them for it.
   tell_service_manager("READY=1");
   const std::jthread watchdog = feed_watchdog(node->loops());
+  founding.release_watchdog();
   {
-    const Narrator narrator(*node);
+    const std::jthread narrator = narrate_readiness(*node);
     options.again = true;
     const auto load_again = [&]() -> Result<config::Loaded<config::NodeConfig>> {
       KR_TRY(auto again, config::load_node(options));
       KR_CHECK(config::own_label(again.config, config::host_identity()));
+      KR_CHECK(check_node_files(again.config));
       KR_CHECK(node->check_rules(again.config.access));
       if (again.config.hashstate != running.hashstate) KR_CHECK(node->set_hashstate(again.config));
       return again;
@@ -286,7 +243,7 @@ config::LoadOptions agent_options(const Words& words) {
   if (!words.file.empty() && !is_absent) return options;
   options.file = "/dev/null";
   const auto node = net::parse_host_port(words.join);
-  options.overrides.emplace_back("cluster.hosts", "[\"" + (node ? node->host : words.join) + "\"]");
+  options.overrides.emplace_back("cluster.hosts", node ? node->host : words.join);
   return options;
 }
 
@@ -340,13 +297,14 @@ int run_agent(const Words& words) {
   net::Loops loops(config.threads.loop_count());
   net::FilePool pool(config.threads.file_count(), config.threads.files_queue);
   auto joining = joining_of(config, words, *secret, pool);
-  if (!joining) return report(joining.error(), "--token"), kExitUsage;
+  if (!joining) return report(joining.error(), "KRAKEN_TOKEN or --token"), kExitUsage;
   if (*joining != nullptr && joins) {
     const StopEndsProcess stop;
     if (const auto joined = net::block_on(loops.at(0).executor(), (*joining)->join()); !joined)
       return report(joined.error(), "the agent cannot join"), exit_code_of_joining(joined.error());
   }
   if (const auto files = check_tls_files(config.tls, "agent"); !files) return report(files.error(), "tls"), kExitConfig;
+  if (const auto files = check_agent_files(config); !files) return report(files.error()), kExitConfig;
   auto opened = agent::Agent::open(config, loops, pool);
   if (!opened) return report(opened.error(), "agent " + config.agent.host);
   const std::unique_ptr<agent::Agent> agent = *std::move(opened);
@@ -363,8 +321,13 @@ int run_agent(const Words& words) {
     log::change(level_of(config.log), format_of(config.log));
     if (reloaded.has_changed("scheduler.")) agent->reload(config);
   };
+  const auto load_again = [&options]() -> Result<config::Loaded<config::AgentConfig>> {
+    KR_TRY(auto again, load_enrolled_agent(options));
+    KR_CHECK(check_agent_files(again.config));
+    return again;
+  };
   const char* signal = wait_for_stop([&] {
-    reload<config::AgentConfig>(config, [&options] { return load_enrolled_agent(options); }, apply);
+    reload<config::AgentConfig>(config, load_again, apply);
     agent->read_certificates();
   });
   log::info("agent.stopping", "signal={}", signal);
@@ -421,7 +384,8 @@ void add_agent(CLI::App& app, Invocation& invocation) {
       ->envname("KRAKEN_JOIN");
   command
       ->add_option("--token", words->token,
-                   "Enroll with this token from `kraken cert token --agents`; needed until the agent has a certificate")
+                   "Enroll with this token from `kraken cert token --agents`; needed until the agent has a certificate. "
+                   "Prefer the variable, which other users never see")
       ->envname("KRAKEN_TOKEN");
   command->add_option("--zone-file", words->zone_file,
                       "Override agent.zone with the first word of this file, if it has one");
@@ -435,7 +399,7 @@ void add_agent(CLI::App& app, Invocation& invocation) {
       "Examples:\n"
       "  kraken agent --config /etc/kraken/agent.yaml &\n"
       "  docker pull localhost:16000/library/app:v1\n"
-      "  kraken agent --join 10.0.0.1:5000 --token K1...\n\n"
+      "  KRAKEN_TOKEN=K1... kraken agent --join 10.0.0.1:5000\n\n"
       "SIGTERM or SIGINT shuts down gracefully; a second signal exits immediately.\n"
       "SIGHUP reloads the configuration. Exits with 3 if the configuration is invalid.");
 }

@@ -47,9 +47,10 @@ void block_reload_signal() {
   pthread_sigmask(SIG_BLOCK, &set, nullptr);
 }
 
-bool stops_within(std::chrono::seconds timeout) {
+bool stops_within(std::chrono::nanoseconds timeout) {
   const sigset_t set = stop_signals();
-  const timespec limit{.tv_sec = timeout.count(), .tv_nsec = 0};
+  constexpr std::chrono::seconds kSecond{1};
+  const timespec limit{.tv_sec = timeout / kSecond, .tv_nsec = (timeout % kSecond).count()};
   return sigtimedwait(&set, nullptr, &limit) > 0;
 }
 

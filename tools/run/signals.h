@@ -25,7 +25,7 @@ class StopEndsProcess {
 void block_reload_signal();
 
 /// Waits for SIGTERM or SIGINT, which must be blocked. False if neither came in time.
-bool stops_within(std::chrono::seconds timeout);
+bool stops_within(std::chrono::nanoseconds timeout);
 
 /// Makes wait_for_stop return, as SIGTERM does. From any thread.
 void ask_for_stop();

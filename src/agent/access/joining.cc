@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "config/host.h"
-#include "http/client.h"
-#include "http/errors.h"
+#include "src/access/join_client.h"
 #include "src/agent/cluster/known_nodes.h"
+#include "src/api/registry.h"
 #include "src/base/backoff.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
@@ -30,14 +30,12 @@ using std::filesystem::path;
 
 namespace {
 
-constexpr Duration kTryMax = 40s;  // a node has a thousand agents wait for twenty seconds
 constexpr Duration kJoinMax = 10min;
 constexpr Duration kPauseMin = 1s;
 constexpr Duration kPauseMax = 30s;
 constexpr Duration kLookEvery = 1min;
 constexpr Duration kCompareEvery = 5min;  // with the cluster's CAs
 constexpr Duration kRenewalPauseMax = 1h;
-constexpr std::size_t kAnswerBytesMax = 1 << 20;
 constexpr std::string_view kAgentsAuthority = "/agents-ca";
 
 /// Whether the same may succeed later, or at another node.
@@ -54,8 +52,8 @@ std::string identity_problem(const net::PemFile& certificate, const std::string&
   const auto identity = net::Identity::parse(chain->front().identity);
   if (!identity || identity->label == label) return "";
   return fmt::format(
-      "this host has the certificate of agent {0}. If it is a clone, enroll it with `kraken agent --join HOST --token "
-      "TOKEN`; if it was renamed, set agent.label to {0}",
+      "this host has the certificate of agent {0}. If it is a clone, start the agent with a join token in "
+      "KRAKEN_TOKEN; if it was renamed, set agent.label to {0}",
       identity->label);
 }
 
@@ -95,49 +93,12 @@ net::Task<net::PemFile> Joining::key() {
   return pool_.run(find);
 }
 
-/// POSTs `body` to /join, or without one GETs it.
-net::Task<json> Joining::ask(net::HostPort node, std::string body, std::shared_ptr<const net::TlsClient> tls) {
-  http::Client client(pool_);  // of its own: no connection that was not checked serves what has to be
-  http::ClientRequest request{.method = body.empty() ? http::Method::kGet : http::Method::kPost,
-                              .host = node.host,
-                              .port = node.port,
-                              .tls = std::move(tls),
-                              .target = "/join",
-                              .headers = {{"Content-Type", "application/json"}},
-                              .body = std::move(body),
-                              .timeout = kTryMax};
-  const std::string name = config::host_with_port(node.host, node.port);
-  auto response = co_await client.send(std::move(request));
-  if (!response) co_return std::unexpected(std::move(response).error().within(name));
-  KR_CO_TRY(const std::string text, co_await response->read_all(kAnswerBytesMax));
-  if (response->status == 404)
-    co_return fail(Code::kUnsupported, "{} does not enroll agents; check that it is the registry port of a node", name);
-  if (response->status != 200) co_return fail(http::code_of(response->status), "{}: {}", name, text);
-  json answer = json::parse(text, nullptr, false);
-  if (!answer.is_object())
-    co_return fail(Code::kProtocol, "{} did not return a JSON object; check that it is a Kraken node", name);
-  co_return answer;
-}
-
 /// Nothing is believed of the node, and nothing told to it, before it has shown to be of the cluster that was meant.
 net::Task<void> Joining::join_at(net::HostPort node) {
-  KR_CO_TRY(const auto onlooker, net::TlsClient::make_onlooker());
-  KR_CO_TRY(const json shown, co_await ask(node, {}, onlooker));
+  KR_CO_TRY(const auto shown, co_await access::ask_for_authority(pool_, node, api::kCredentials.authority));
   const std::string name = config::host_with_port(node.host, node.port);
-  const net::PemFile authority{.path = "the CA certificate of " + name, .text = text_at(shown, "authority")};
-  KR_CO_TRY(const auto facts, net::read_certificates(authority));
-  // The fingerprint covers one certificate, and all of them would be trusted.
-  if (facts.size() != 1)
-    co_return fail(Code::kDenied, "{} presented {} CA certificates instead of one, so no secret was sent", name,
-                   facts.size());
-  const std::string& fingerprint = facts.front().fingerprint;
-  if (options_.token && options_.token->authority != fingerprint)
-    co_return fail(
-        Code::kDenied,
-        "{} is not in the cluster that issued the token, so the token was not sent: its CA has SHA-256 fingerprint {}",
-        name, fingerprint);
-  const net::TlsFiles trusted{.certificate = {}, .key = {}, .passphrase = {}, .authorities = {authority}};
-  KR_CO_TRY(const auto tls, net::TlsClient::make(trusted, false, config::kNodesName));
+  const std::string& fingerprint = shown.fingerprint;
+  if (options_.token) KR_CO_CHECK(access::check_against_token(shown, *options_.token));
 
   KR_CO_TRY(const net::PemFile own, co_await key());
   KR_CO_TRY(const std::string request, net::ask_for_certificate(own));
@@ -156,11 +117,12 @@ net::Task<void> Joining::join_at(net::HostPort node) {
     body["proof"] = std::move(proofs.first);
     expected = std::move(proofs.second);
   }
-  KR_CO_TRY(const json answer, co_await ask(node, body.dump(), tls));
+  KR_CO_TRY(const json answer,
+            co_await access::ask_to_join(pool_, node, api::kCredentials.join, shown.tls, body.dump()));
   if (!options_.token && !equal_secrets(text_at(answer, "proof"), expected))
     co_return fail(Code::kDenied, "{} is not trusted: it did not prove that it has the shared secret (AUTH_SECRET)",
                    name);
-  co_return co_await take(answer, {authority});
+  co_return co_await take(answer, {shown.certificate});
 }
 
 net::Task<net::TlsFiles> Joining::own_files() {
@@ -184,7 +146,7 @@ net::Task<bool> Joining::is_outdated() {
   KR_CO_TRY(const auto nodes,
             co_await pool_.run([this]() -> Result<std::vector<net::HostPort>> { return options_.nodes(); }));
   for (const net::HostPort& node : nodes) {
-    const auto current = co_await ask(node, {}, tls);
+    const auto current = co_await access::ask_to_join(pool_, node, api::kCredentials.authority, tls);
     if (!current && current.error().code == Code::kCancelled) co_return std::unexpected(current.error());
     if (!current || text_at(*current, "issuer").empty()) continue;
     co_return text_at(*current, "issuer") != chain.back().fingerprint ||
@@ -205,7 +167,7 @@ net::Task<void> Joining::renew_at(net::HostPort node) {
                   {"certificate", own.certificate.text},
                   {"signature", base64(signature)},
                   {"addresses", options_.addresses}};
-  KR_CO_TRY(const json answer, co_await ask(node, body.dump(), tls));
+  KR_CO_TRY(const json answer, co_await access::ask_to_join(pool_, node, api::kCredentials.join, tls, body.dump()));
   co_return co_await take(answer, own.authorities);
 }
 
@@ -231,7 +193,7 @@ net::Task<void> Joining::ask_all(bool renews) {
   const auto list = [this]() -> Result<std::vector<net::HostPort>> { return options_.nodes(); };
   KR_CO_TRY(const auto nodes, co_await pool_.run(list));
   for (const net::HostPort& node : nodes) {
-    auto done = co_await net::with_deadline(kTryMax, renews ? renew_at(node) : join_at(node), "join");
+    auto done = co_await net::with_deadline(access::kJoinTryMax, renews ? renew_at(node) : join_at(node), "join");
     if (done) co_return Result<>{};
     last = std::move(done).error();
     // Another node may have the authority that this one lacks.
@@ -273,7 +235,7 @@ net::Task<void> Joining::join() {
     if (held.lives(system_clock().wall())) co_return Result<>{};
     if (!held.is_joined && !options_.token && options_.shared_secret.empty())
       co_return fail(Code::kInvalidArgument,
-                     "{} has no certificate yet; pass --token with a join token from `kraken cert token --agents`",
+                     "{} has no certificate yet; set KRAKEN_TOKEN to a join token from `kraken cert token --agents`",
                      options_.folder);
     auto attempt = held.is_joined ? renew() : ask_all(false);
     const auto done = co_await std::move(attempt);
@@ -296,10 +258,9 @@ net::Task<void> Joining::renew() {
   const bool has_expired = !held.lives(system_clock().wall());
   const bool can_enroll = options_.token || !options_.shared_secret.empty();
   if (is_denied && has_expired && !can_enroll)
-    co_return fail(
-        Code::kDenied,
-        "the agent's certificate has expired; enroll again with `kraken agent --join HOST --token TOKEN` ({})",
-        renewed.error().detail);
+    co_return fail(Code::kDenied,
+                   "the agent's certificate has expired; start it with a new join token in KRAKEN_TOKEN ({})",
+                   renewed.error().detail);
   if (!can_enroll || !(is_denied || has_expired)) co_return renewed;
   auto joined = co_await ask_all(false);  // the cluster may also have a new CA by now
   if (joined) co_return joined;

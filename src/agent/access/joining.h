@@ -55,7 +55,6 @@ class Joining {
   net::Task<net::TlsFiles> own_files();
   net::Task<bool> is_outdated();
   net::Task<void> take(const nlohmann::json& answer, std::vector<net::PemFile> trusted);
-  net::Task<nlohmann::json> ask(net::HostPort node, std::string body, std::shared_ptr<const net::TlsClient> tls);
 
   const Options options_;
   net::FilePool& pool_;

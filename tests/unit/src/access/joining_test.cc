@@ -192,7 +192,7 @@ TEST_F(JoiningTest, AnAgentGoesOnByTheCertificateThatItHas) {
 
 TEST_F(JoiningTest, TheSharedSecretIsShownByBothSidesAndToldByNone) {
   const SharedSecret shared(kShared);
-  const std::string root = joining_.fingerprint().value();
+  const std::string root = joining_.authority().value().fingerprint;
   const auto by_secret = [&](const SharedSecret& secret, const std::string& authority) {
     Joining::Asked asked = ask(new_key(), "app1");
     asked.token = asked.secret = "";
