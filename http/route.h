@@ -29,7 +29,7 @@ enum class Port : std::uint8_t {
 
 /// What a request does. Those before kEnroll change nothing, whatever their method.
 enum class Action : std::uint8_t {
-  kProbe,  // also served without TLS, since probes and new hosts lack the CA
+  kProbe,  // also served without TLS, since probes lack the CA
   kLogIn,
   kShow,  // reads state, or reports it as an announce does
   kListRepositories,

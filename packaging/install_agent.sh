@@ -1,6 +1,5 @@
-# Over plain HTTP this script can be tampered with. On an untrusted network, fetch it over HTTPS or use deploy_agent.sh.
-#
-# Makes this host a Kraken agent: curl -fsSL http://NODE:5000/install | bash [-s -- --dry-run | --uninstall | --no-runtime]
+# Makes this host a Kraken agent: curl ... /install | bash [-s -- --dry-run | --uninstall | --no-runtime]
+# With TLS, `kraken cert token --agents` prints the whole command. Without, the URL is http://NODE:5000/install.
 # Reads KRAKEN_TOKEN or AUTH_SECRET, VM_IP, VM_ID, CACHE_{SIZE,RESERVE}, AGENT_{REGISTRY,PEER,SERVER}_PORT and MIRROR_REGISTRIES.
 # UNPACK_IMAGES=true also enables kraken-unpack.service, for `kraken preheat start --unpack`.
 # The cluster supplies their defaults. MIRROR_REGISTRIES adds to the cluster's list.
@@ -15,7 +14,8 @@
     [ -n "${!name:-}" ] || printf -v "$name" %s "${default#*=}"
   done
   config=/etc/kraken/agent.yaml
-  header="# Written by Kraken's install script."
+  header="# Written by Kraken's install script, which keeps your changes."
+  stale_header="# Written by Kraken's install script." # of a file into which the script put `tags: stale_without_quorum`
   ports=("${AGENT_REGISTRY_PORT:-16000}" "${AGENT_PEER_PORT:-16001}" "${AGENT_SERVER_PORT:-16002}")
   token=${KRAKEN_TOKEN:-} secret=${AUTH_SECRET:-} dry_run='' uninstall='' runtime=yes restart='' steps=0
   [ "${CONFIGURE_RUNTIMES:-}" != false ] || runtime=''
@@ -32,7 +32,7 @@
 
   check_host() {
     local port
-    [[ ${CACHE_SIZE:-0} =~ ^(0|[0-9]{7,}|[0-9.]+\ ?([KMGTkmgt]i?[Bb]?|[Bb]))$ ]] || die "CACHE_SIZE must be a size such as 10GB"
+    [[ ${CACHE_SIZE:-0} =~ ^(0|[0-9.]+\ ?([KMGTkmgt]i?[Bb]?|[Bb]))$ ]] || die "CACHE_SIZE must be a size such as 10GB"
     [[ -z ${VM_IP:-} || " $(hostname -I) " = *" $VM_IP "* ]] || die "VM_IP $VM_IP is not an address of this host"
     systemctl is-active --quiet kraken-agent && return
     for port in "${ports[@]}"; do
@@ -99,6 +99,11 @@
     as_root install -m 644 "$work/agent.yaml" "$config"
   }
 
+  drop_stale_tags() {
+    as_root rm -f /etc/kraken/.agent.started
+    as_root sed -i -e '/^  tags: stale_without_quorum$/d' -e "s/^$stale_header\$/$header/" "$config"
+  }
+
   start_agent() {
     if [ -n "$token$secret" ]; then
       as_root grep -sv "^\(KRAKEN_TOKEN${secret:+\|ENABLE_AUTH\|AUTH_SECRET}\)=" /etc/default/kraken >"$work/default" || true
@@ -116,7 +121,7 @@
 
   test_pull() {
     as_root kraken health --agent --wait 60 >/dev/null
-    kraken pull "localhost:${ports[0]}/kraken/dist:latest" "$work/image" >/dev/null
+    as_root kraken pull "localhost:${ports[0]}/kraken/dist:latest" "$work/image" >/dev/null
   }
 
   for argument in "$@"; do
@@ -143,13 +148,12 @@
   check_token
   [ -z "${KRAKEN_PACKAGE:-}" ] || sha256=$(sha256sum <"$KRAKEN_PACKAGE" | cut -c -64) || die "cannot read KRAKEN_PACKAGE"
   work=$(mktemp -d)
-  trap 'rm -rf "$work"' EXIT
+  trap 'as_root rm -rf "$work"' EXIT
   cat >"$work/agent.yaml" <<END
 $header
 agent:
   host: "${VM_IP:-127.0.0.1}"
   label: "${VM_ID:-}"
-  tags: stale_without_quorum
   registry_port: ${ports[0]}
   peer_port: ${ports[1]}
   server_port: ${ports[2]}
@@ -162,6 +166,8 @@ END
   fi
   if [ ! -e "$config" ]; then
     step "write $config" write_config
+  elif as_root grep -qxF "$stale_header" "$config"; then
+    step "remove the former default of agent.tags from $config" drop_stale_tags
   else
     step "keep $config; delete it to have it written again" true
   fi

@@ -2,17 +2,19 @@
 
 #include "tools/access/cert_token_command.h"
 
+#include <unistd.h>
+
 #include <CLI/CLI.hpp>
-#include <array>
 #include <cstdio>
 #include <nlohmann/json.hpp>
 
 #include "config/values.h"
 #include "src/api/registry.h"
-#include "src/base/hex.h"
+#include "src/base/printable.h"
 #include "src/base/rng.h"
 #include "src/core/digest.h"
 #include "src/core/join_token.h"
+#include "src/core/json_text.h"
 #include "tools/asked.h"
 #include "tools/caller.h"
 #include "tools/command.h"
@@ -34,13 +36,6 @@ struct Words {
   bool list = false;
   std::string revoked;
 };
-
-template <std::size_t bytes>
-std::string random_hex() {
-  std::array<std::byte, bytes> random{};
-  random_bytes(random);
-  return to_hex(std::string_view(reinterpret_cast<const char*>(random.data()), random.size()));
-}
 
 /// kNotFound: its answer to an unknown path or token.
 Result<json> ask(const Words& words, const http::Route& route, std::string body = {}) {
@@ -65,10 +60,19 @@ Result<json> ask(const Words& words, const http::Route& route, std::string body 
   return json::parse(reply.body.empty() ? "{}" : reply.body, nullptr, false);
 }
 
+/// The token goes only to a terminal, because the standard error of a script may end in a log.
+void print_install_command(const std::string& fetch, const JoinToken& token) {
+  const bool is_terminal = ::isatty(STDERR_FILENO) == 1;
+  flush_output();  // the token stays the first line
+  fmt::print(stderr, "To make a new host an agent, run this there{}:\n{} | {}bash\n",
+             is_terminal ? "" : ", and enter the token or export it as KRAKEN_TOKEN", printable(fetch),
+             is_terminal ? fmt::format("KRAKEN_TOKEN={} ", token.str()) : "");
+}
+
 int make(const Words& words, Output output) {
-  const auto ttl = config::parse_period(words.ttl);
+  const auto ttl = config::parse_duration(words.ttl);
   if (!ttl) return report(ttl.error(), "--ttl"), kExitUsage;
-  JoinToken token{.authority = {}, .id = random_hex<8>(), .secret = random_hex<32>()};
+  JoinToken token{.authority = {}, .id = random_hex(8), .secret = random_hex(32)};
   const json wanted{{"id", token.id},
                     {"hash", Digest::of(token.secret).hex()},
                     {"uses", words.uses},
@@ -82,6 +86,7 @@ int make(const Words& words, Output output) {
     fmt::print("{}\n", json{{"id", token.id}, {"token", token.str()}}.dump(2));
   else
     fmt::print("{}\n", token.str());
+  if (const std::string fetch = text_at(*made, "install"); !fetch.empty()) print_install_command(fetch, token);
   return kExitOk;
 }
 
@@ -135,9 +140,10 @@ void add_cert_token(CLI::App& cert, Invocation& invocation) {
   command->footer(
       "Example:\n"
       "  kraken cert token --agents --ttl 1h --uses 500\n"
-      "  kraken agent --join 10.0.0.1:5000 --token K1...\n\n"
+      "  KRAKEN_TOKEN=K1... kraken agent --join 10.0.0.1:5000\n\n"
       "Run this on a node, or with a certificate from `kraken cert issue client` (KRAKEN_CA, KRAKEN_CERT).\n"
-      "The token is shown only once. If you lose it, create another.");
+      "The token is shown only once. If you lose it, create another.\n"
+      "If the node has install.package, the command that installs an agent follows on standard error.");
   command->callback([&invocation, words, agents, list_all, revoked] {
     if (agents->count() + list_all->count() + revoked->count() == 0) throw CLI::RequiredError("--agents");
     invocation.run = [&invocation, words] {
