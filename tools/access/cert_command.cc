@@ -8,6 +8,7 @@
 
 #include "src/base/file.h"
 #include "src/base/printable.h"
+#include "src/base/secret.h"
 #include "src/net/deadline.h"
 #include "src/net/dial.h"
 #include "src/net/issue.h"
@@ -75,10 +76,10 @@ Result<> write_new(const std::vector<NewFile>& files, bool replace) {
 }
 
 Result<> make_ca(const Words& words) {
-  KR_TRY(const net::PemFile passphrase, net::PemFile::read(words.passphrase_file));
-  const std::string secret = passphrase.text.substr(0, passphrase.text.find_first_of("\r\n"));
-  if (!passphrase.path.empty() && secret.empty())
-    return fail(Code::kInvalidArgument, "{} has no passphrase in its first line", passphrase.path);
+  std::string secret;
+  if (!words.passphrase_file.empty()) {
+    KR_TRY(secret, read_secret(words.passphrase_file));
+  }
   KR_TRY(const net::Issued made, net::make_authority(words.cluster, secret, days(words.days), system_clock().wall()));
   const path folder(words.dir);
   const std::vector<NewFile> files{{folder / "ca.key", made.key, kSecret},
@@ -111,7 +112,17 @@ struct Shown {
   std::string of;  // a file, or host:port
   std::vector<net::CertificateFacts> chain;
   std::vector<std::string> wrong;
+  std::string ca = {};  // the fingerprint of the given CA that has signed it
 };
+
+void check_chain(const net::PemFile& file, const std::vector<net::PemFile>& authorities, Shown& shown) {
+  const WallTime now = system_clock().wall();
+  if (std::string why = net::why_not_trusted(file, authorities, true, now); !why.empty())
+    shown.wrong.push_back(std::move(why));
+  const std::string root = net::root_of(file, authorities, now).value_or("");
+  if (const auto facts = net::read_certificates({.path = "the CA", .text = root}))
+    shown.ca = facts->front().fingerprint;
+}
 
 /// The key beside a certificate, by its name.
 void check_key(const net::PemFile& certificate, Shown& shown) {
@@ -134,8 +145,7 @@ Result<Shown> look_at_file(const std::string& name, std::vector<net::PemFile> au
     const auto beside = net::PemFile::read(path(name).replace_filename("ca.crt"));
     if (beside) authorities.push_back(*beside);
   }
-  if (std::string why = net::why_not_trusted(file, authorities, true, system_clock().wall()); !why.empty())
-    shown.wrong.push_back(std::move(why));
+  check_chain(file, authorities, shown);
   check_key(file, shown);
   return shown;
 }
@@ -160,11 +170,12 @@ Result<Shown> look_at_server(const std::string& name, const std::vector<net::Pem
   const net::PemFile file{.path = name, .text = *std::move(chain)};
   Shown shown{.of = name, .chain = {}, .wrong = {}};
   KR_TRY(shown.chain, net::read_certificates(file));
-  if (std::string why = net::why_not_trusted(file, authorities, true, system_clock().wall()); !why.empty())
-    shown.wrong.push_back(std::move(why));
+  check_chain(file, authorities, shown);
   if (!net::names_host(file, target.host))
-    shown.wrong.push_back(fmt::format(
-        "the certificate is not valid for {}, so clients will reject it; reissue it with that --host", target.host));
+    shown.wrong.push_back(
+        fmt::format("the certificate is not valid for {}, so clients will reject it; reissue it with that --host, or "
+                    "for a generated certificate add the name to registry.names",
+                    target.host));
   return shown;
 }
 
@@ -177,6 +188,7 @@ void print(const Shown& shown) {
     fmt::print("  valid      {} to {}\n", day_of(one.from), day_of(one.until));
     fmt::print("  SHA-256    {}\n", one.fingerprint);
   }
+  if (!shown.ca.empty()) fmt::print("  CA SHA-256 {}\n", shown.ca);
   for (const std::string& wrong : shown.wrong) fmt::print("  PROBLEM    {}\n", wrong);
 }
 
@@ -190,7 +202,7 @@ json to_json(const Shown& shown) {
                      {"from", std::chrono::system_clock::to_time_t(one.from)},
                      {"until", std::chrono::system_clock::to_time_t(one.until)},
                      {"sha256", one.fingerprint}});
-  return {{"of", shown.of}, {"chain", std::move(chain)}, {"wrong", shown.wrong}};
+  return {{"of", shown.of}, {"chain", std::move(chain)}, {"ca_sha256", shown.ca}, {"wrong", shown.wrong}};
 }
 
 int show(const Words& words, Output output) {

@@ -10,6 +10,7 @@
 #include "src/base/printable.h"
 #include "src/core/base64.h"
 #include "src/core/json_text.h"
+#include "tools/access/login_authority.h"
 #include "tools/access/sso.h"
 #include "tools/admin_session.h"
 #include "tools/asked.h"
@@ -22,6 +23,7 @@ struct LoginArguments {
   std::string host;
   std::string user;
   std::string ca;
+  std::string token;
   bool sso = false;
 };
 
@@ -31,17 +33,19 @@ Result<> log_in(const LoginArguments& arguments) {
   if (const auto url = parse_target(arguments.host, 443);
       arguments.host.starts_with("https://") && url && caller.accepts(*url, std::chrono::seconds(2)))
     node = *url;
-  Login login{.host = node.host,
-              .authorization = arguments.sso ? "" : "Basic " + base64(arguments.user + ":" + read_password()),
-              .ca = arguments.ca,
-              .port = node.port};
-  if (const auto cas = cli_tls().cas; login.ca.empty() && !cas.empty()) login.ca = cas.front();
+  Login login{.host = node.host, .authorization = {}, .ca = arguments.ca, .port = node.port};
+  if (login.ca.empty()) {
+    KR_TRY(login.ca, find_login_authority(caller, node, arguments.token));
+  }
   if (!login.ca.empty()) login.ca = std::filesystem::absolute(login.ca);
 
   if (arguments.sso) {
     KR_TRY(const std::string settings,
            get_as(login, std::string(api::kCredentials.sso.path), "no entry of access.issuers has a client_id"));
     KR_CHECK(sign_on(login, settings));
+  } else {
+    KR_TRY(const std::string password, read_password());
+    login.authorization = "Basic " + base64(arguments.user + ":" + password);
   }
   KR_TRY(const std::string subject, exchange(login));
   const std::string user = arguments.sso ? subject : arguments.user;
@@ -76,10 +80,13 @@ void add_login(CLI::App& app, Invocation& invocation) {
       ->excludes(user);
   add_host_option(*login, arguments->host, "Log in to this node (HOST[:REGISTRY_PORT])");
   login->add_option("--ca", arguments->ca,
-                    "Trust this CA file. Defaults to KRAKEN_CA, then this host's configuration, then the system's CAs");
+                    "Trust this CA file. Defaults to KRAKEN_CA, then a CA that this host already trusts, then the "
+                    "cluster's own once you confirm its fingerprint");
+  login->add_option("--token", arguments->token, "Confirm the cluster's CA by this join token, which is not sent")
+      ->envname("KRAKEN_TOKEN");
   login->footer(
-      "Example:\n  kraken login alice --host 10.0.0.1 --ca ca.crt\n\nThe password is sent only to that host, and only "
-      "over TLS.");
+      "Example:\n  kraken login alice --host 10.0.0.1:5000\n\nThe password is sent only to that host, and only "
+      "over TLS with a trusted CA.");
   login->callback([&invocation, arguments] {
     if (!arguments->sso && arguments->user.empty())
       throw CLI::ValidationError("login", "specify a user name, or --sso");
@@ -100,6 +107,7 @@ void add_login(CLI::App& app, Invocation& invocation) {
     invocation.run = [arguments] {
       const auto target = client::parse_target(arguments->host, 0);
       const auto done = forget_logins(target ? target->host : arguments->host);
+      forget_unused_authorities();
       return done ? int{kExitOk} : report(done.error(), "logout");
     };
   });
