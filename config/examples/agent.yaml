@@ -1,8 +1,8 @@
 # Agent configuration. The container runtime on this host pulls from localhost:16000.
+# For the first start, put KRAKEN_TOKEN, from `kraken cert token --agents` on a node, into /etc/default/kraken.
 # Peers connect to the local address that routes to the cluster.
 agent:
   host: ${KRAKEN_HOST:-127.0.0.1} # on a host with several networks, the address that peers use
-  tags: stale_without_quorum      # serve the last known tag during an outage; `strict` returns 503
 
 cluster:
   hosts: [kraken-origin-master01-sjc1, kraken-origin-master02-sjc1, kraken-origin-master03-sjc1]
@@ -12,5 +12,4 @@ store:
   reserve: 20%                    # the kubelet evicts pods when less than 15% of the disk is free
 
 tls:
-  server:
-    disabled: true                # accept peers without TLS, on trusted networks only; see docs/guides/tls.md
+  dir: /var/lib/kraken/agent/tls  # the agent enrolls into it, and renews its certificate

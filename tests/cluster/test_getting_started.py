@@ -35,6 +35,8 @@ class Host:
         place.become_host(str(directory / "etc"), place.name, f"127.0.0.1 localhost\n127.0.1.1 {place.name}\n")
         for path in ("etc/kraken", "etc/default", "lib/kraken", "enabled"):
             (directory / path).mkdir(parents=True)
+        with open(directory / "etc/group", "a", encoding="utf-8") as groups:
+            groups.write("kraken:x:990:\n")
         self.prefix = [*place.prefix, "sh", "-c", 'mount --bind "$0" /var/lib && exec "$@"', str(directory / "lib")]
         self.install("systemctl", f'[ "$1 $2" = "enable --now" ] && touch {directory}/enabled/$3')
 
@@ -82,6 +84,13 @@ class Site:
         assert (ROOT / "docs" / page).read_text(encoding="utf-8").count("```") == 2 * self.taken, "the page has a code block that this test does not run"
 
 
+def commands_on(page: str) -> int:
+    """As they are written, although the open cluster's are typed on each of its nodes."""
+    blocks = re.findall(r"^ *```sh\n(.*?)^ *```$", (ROOT / "docs" / page).read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL)
+    lines = re.sub(r"<<'?EOF'?\n.*?EOF", "", "".join(blocks), flags=re.DOTALL).splitlines()
+    return sum(line.split()[0] not in ("for", "done") for line in lines)
+
+
 @pytest.fixture
 def cleanup():
     with contextlib.ExitStack() as stack:
@@ -108,7 +117,7 @@ def test_the_cluster_without_tls_serves_an_image(kraken, tmp_path, cleanup):
     site.assert_took_all_of(page)
 
 
-def test_twelve_commands_make_a_secured_cluster_and_four_a_team(kraken, tmp_path, cleanup):
+def test_a_secured_cluster_takes_no_more_commands_than_an_open_one(kraken, tmp_path, cleanup):
     page = "start/cluster.md"
     site = Site(kraken, tmp_path, (*NODES, AGENT, DESK), cleanup)
     *nodes, agent, desk = site.hosts.values()
@@ -119,13 +128,12 @@ def test_twelve_commands_make_a_secured_cluster_and_four_a_team(kraken, tmp_path
     desk.install("ssh", f"case $1 in\n{logins}esac; exit 255")
     digest = write_layout(str(desk.directory / "image"), [random_bytes(3_000_000, 1)])
 
-    generate, start_nodes, log_in = site.blocks(page, "Start the nodes")
-    create_token, start_agent, status = site.blocks(page, "Start an agent")
-    in_loop = start_nodes.count("\n") - 2
-    assert (generate + log_in + create_token + start_agent + status).count("\n") + in_loop * len(nodes) <= 12
-    site.run(generate + start_nodes, desk)
-    wait_for(lambda: all(node.succeeds("kraken health --local") for node in nodes), 60, "the nodes are ready")
-    site.run(log_in + create_token + start_agent, desk)
+    write_file, start_nodes, await_nodes = site.blocks(page, "Start the nodes")
+    create_token, start_agent = site.blocks(page, "Start an agent")
+    log_in, status = site.blocks(page, "Log in")
+    assert commands_on(page) <= commands_on("start/without-tls.md")
+    site.run(write_file + start_nodes, desk)
+    site.run(await_nodes + create_token + start_agent + log_in, desk)
     wait_for(lambda: re.match(rf"Healthy.*{agent.address}", desk.run(status), re.DOTALL), 60, "the agent is listed")
     assert desk.run(*site.blocks(page, "Push and pull an image")).count(digest) == 2
     site.assert_took_all_of(page)
@@ -134,7 +142,7 @@ def test_twelve_commands_make_a_secured_cluster_and_four_a_team(kraken, tmp_path
     assert team.count("\n") == 4
     (secret,) = re.findall(r"^krobot_\S+", desk.run(team, "alice's password\n"), re.MULTILINE)
     desk.run("kraken user add bob", "bob's password\n")
-    address = f"{nodes[0].address}:5000 --ca state/pki/ca.crt"
+    address = f"{nodes[0].address}:5000"  # whose CA the first login has saved
     desk.run(code_blocks("guides/teams.md", "Add its members")[0].replace("registry.example.com:5000", address), "alice's password\n")
     assert desk.run("kraken whoami").startswith("user:alice at")
     desk.run(f"kraken login ci --host {address} && kraken push image /team-a/app:v1 && ! kraken push image /team-b/app:v1", secret + "\n")
@@ -175,6 +183,9 @@ def test_one_command_starts_a_registry_and_a_mirror_for_an_ordinary_user(kraken,
         assert mirrored in host.run(f"kraken tag ls {registry}:{port}/library/alpine --json")
 
     (host.directory / "node.yaml").write_text(*site.blocks(page, "Keep the images", "yaml"))
-    host.start(*site.blocks(page, "Keep the images"))
-    wait_for(lambda: host.succeeds(f"kraken pull {host.address}:5000/demo/app:v1 kept"), 60, "the node serves the trial's image", 0.5)
-    host.run("diff -r image/blobs kept/blobs")
+    start, log_in = site.blocks(page, "Keep the images")
+    host.start(start)
+    wait_for(lambda: host.succeeds("kraken health --local"), 60, "the node is ready", 0.5)
+    pull = f"kraken pull {host.address}:5000/demo/app:v1 kept"
+    assert not host.succeeds(f"{pull} --ca trial/tls/ca.crt")
+    host.run(f"{log_in}{pull}\ndiff -r image/blobs kept/blobs")

@@ -100,7 +100,7 @@ def check_pull(node: Node, agent: Agent, seed: int) -> None:
 
 
 def test_the_page_as_it_is_typed(kraken: str) -> None:
-    blocks = code_blocks("guides/tls.md", "Enable TLS")[:1] + code_blocks("guides/agent-enrollment.md", "Enroll agents with a join token")
+    blocks = code_blocks("guides/tls.md", "Use your own CA")[:1] + code_blocks("guides/agent-enrollment.md", "Enroll agents with a join token")
     make, (tokens,), (start,), (show,) = (block.splitlines() for block in blocks)
     with Secured(kraken, nodes=3) as cluster:
         agent, typist = cluster.agents[0], cluster.typist
@@ -115,9 +115,8 @@ def test_the_page_as_it_is_typed(kraken: str) -> None:
         token = typist.type(tokens).strip()
         os.symlink(agent.config, os.path.join(typist.folder, "agent.yaml"))
         with open(agent.log, "ab") as log:
-            agent.process = subprocess.Popen(
-                shlex.split(here(start).replace("K1...", token)), cwd=typist.folder, env=typist.environment, stdout=log, stderr=log
-            )
+            words = ["env", *shlex.split(here(start).replace("K1...", token))]
+            agent.process = subprocess.Popen(words, cwd=typist.folder, env=typist.environment, stdout=log, stderr=log)
         cluster.wait_ready([agent])
         check_pull(cluster.nodes[1], agent, 1)
         shown = typist.type(show.replace("/var/lib/kraken/agent/tls", cluster.tls(agent)))
@@ -173,6 +172,22 @@ def test_tokens_are_listed_and_end(kraken: str) -> None:
         cluster.wait_ready([third])
 
 
+def test_the_process_list_does_not_show_a_token(kraken: str) -> None:
+    token = f"K1.{'a' * 64}.{'b' * 16}.{'c' * 64}"
+    with Secured(kraken) as cluster:
+        (agent,) = cluster.agents
+        with open(agent.config, "a", encoding="utf-8") as file:
+            file.write(f"tls: {{dir: {cluster.tls(agent)}}}\n")
+        for words in (["--token", token], [f"--token={token}"], ["-token", token]):
+            write(agent.log, "")
+            agent.start(*words, "--join", cluster.nodes[0].host)
+            wait_for(lambda: "agent.not_joined" in agent.log_text(), 30, "the agent has taken the token, and waits for the node")
+            with open(f"/proc/{agent.running.pid}/cmdline", encoding="utf-8") as file:
+                shown = file.read()
+            assert "c" * 64 not in shown and cluster.nodes[0].host in shown, shown
+            agent.kill()
+
+
 def test_only_operators_manage_tokens_without_access_control(kraken: str) -> None:
     with Secured(kraken, agents=0) as cluster:
         cluster.certify_nodes()
@@ -213,7 +228,7 @@ def test_a_certificate_is_renewed_and_one_that_ended_is_not_the_end(kraken: str)
 
         write(certificate, cluster.sign(key, identity[0], -68 * DAY, -61 * DAY))  # beyond enrollment.grace
         agent.start()
-        wait_for(lambda: "certificate has expired; enroll again with `kraken agent --join HOST --token TOKEN`" in agent.log_text(), 60, "the log says what to do")
+        wait_for(lambda: "certificate has expired; start it with a new join token in KRAKEN_TOKEN" in agent.log_text(), 60, "the log says what to do")
         assert agent.stop() == 0
         cluster.join(agent, cluster.token())
         cluster.wait_ready([agent])
@@ -226,6 +241,8 @@ def test_the_shared_secret_is_enough(kraken: str) -> None:
         cluster.install()
         for process in cluster.nodes + cluster.agents:
             process.environment = {"ENABLE_AUTH": "true", "AUTH_SECRET": SHARED}
+        with open(cluster.nodes[0].config, "a", encoding="utf-8") as file:  # ENABLE_AUTH also means logins
+            file.write("access: {rules: [{repositories: ['**'], to: [anyone], may: [pull, push]}]}\n")
         cluster.start_nodes()
         agent, other = cluster.agents
         agent.start()

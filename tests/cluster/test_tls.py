@@ -57,7 +57,7 @@ def test_the_page_as_it_is_typed(kraken: str) -> None:
     with Cluster(kraken, nodes=1, agents=1) as cluster:
         node, agent = cluster.nodes[0], cluster.agents[0]
         typist = Typist(kraken, os.path.join(cluster.folder, "typed"))
-        create_ca, issue, use = (block.splitlines() for block in code_blocks("guides/tls.md", "Enable TLS"))
+        create_ca, issue, use = (block.splitlines() for block in code_blocks("guides/tls.md", "Use your own CA"))
         for command in create_ca + issue:
             typist.type(command.replace("10.0.0.11", agent.host).replace("10.0.0.1", node.host))
         authority, client = (os.path.join(typist.folder, "pki", name) for name in ("ca.crt", "ci"))
@@ -172,6 +172,8 @@ class Hosts(Cluster):
         super().__init__(kraken, nodes=3, agents=1)
         for process, place in zip(self.nodes + self.agents, network.places, strict=True):
             process.host, process.prefix = place.address, place.prefix
+        for node in self.nodes:
+            node.environment["KRAKEN_OPEN"] = "true"
         for process in self.nodes + self.agents:
             self.configure(process, "{server: {disabled: true}}")
         self.today, self.kraken = self.kraken, released_binary(self.folder)
