@@ -189,7 +189,7 @@ struct NodeConfig {
   Access access;
   struct P2p {
     std::string access = "on";
-    std::string encryption = "off";
+    std::string encryption = "auto";
   } p2p;
   Log log;
   Threads threads;
@@ -234,7 +234,7 @@ struct NodeConfig {
     std::vector<Remote> remotes;
     std::uint16_t port = 15004;
     bool write_through = false;
-    Duration upstream_tag_ttl = std::chrono::minutes(1);
+    Duration upstream_tag_ttl{};  // 0: ask at each pull
   } build_index;
   struct Proxy {
     std::uint16_t port = 15000;
@@ -246,7 +246,6 @@ struct NodeConfig {
   } proxy;
   struct Registry {
     std::vector<std::string> sparse_indexes;
-    bool reject_unknown_ns = false;
     std::vector<std::string> names;
     std::vector<std::string> mirrors;
     bool passthrough = false;
@@ -270,13 +269,14 @@ struct AgentConfig {
     std::string tags = "strict";
     std::string access = "host";
     std::vector<std::string> trusted_networks;
+    std::vector<std::string> local_users;  // account names or numeric ids
     bool background_fill = true;
     std::uint64_t direct_max = 64 * kKiB;  // blobs up to this size come straight from a holder
     Duration drain = 1min;
   } agent;
   struct P2p {
     Duration grace = 24h;
-    std::string encryption = "off";
+    std::string encryption = "auto";
   } p2p;
   Cluster cluster;
   struct Hosts {

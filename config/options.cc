@@ -154,6 +154,10 @@ Said bits(std::string_view meaning, std::string_view when = "") { return {Kind::
 Said choice(std::vector<std::string> choices, std::string_view meaning, std::string_view when = "") {
   return {Kind::kChoice, meaning, when, 0, kAny, std::move(choices)};
 }
+Said peer_encryption() {
+  return choice({"auto", "on", "off"}, "Mutual [TLS](../guides/tls.md) for peer-to-peer transfers. `auto` is on wherever authentication is on.",
+                "the swarm includes Uber Kraken agents, or the network is trusted and CPU time is scarce; use `off` on all hosts");
+}
 /// Of those alone whose value src/node, src/agent and tools change in a running process.
 Said reloads(Said said) {
   said.reloads = true;
@@ -367,7 +371,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(cluster.dns, text("DNS name that resolves to the nodes. Alternative to `cluster.hosts`."));
   table.add("cluster.static", [](auto& c) -> auto& { return c.cluster.members; },
             list("Cluster membership in Uber Kraken's format, used if `hashstate` is empty: each origin's host:port, which becomes its label, with weight 100."));
-  KR_OPTION(cluster.token, {Kind::kSecret, "Value shared by all nodes of a cluster, which keeps two clusters from merging by accident.", "two clusters can reach each other"});
+  KR_OPTION(cluster.token, {Kind::kSecret, "Secret that all nodes share, from `openssl rand -hex 24`. It founds a secured cluster: nodes without certificates prove it to each other, and get theirs. It also keeps two clusters from merging. Whoever has it can become a node, so never give it to agents."});
   KR_OPTION(hashring.max_replica, number(1, 16, "Number of replicas of each blob, capped at the number of nodes.", "disk space is scarce; 2 uses a third less than 3 and survives the loss of one disk"));
   KR_OPTION(hashring.hash, choice({"murmur3", "sha256", "md5"}, "Hash function for weighted rendezvous hashing. Must match on all nodes and never change."));
   KR_OPTION(metainfogen.piece_lengths, {Kind::kPieceLengths, "Piece length by minimum blob size. Must match on all nodes, or swarms split. Existing blobs keep their piece length.", "Uber Kraken agents in the swarm use a different table"});
@@ -433,18 +437,18 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(repair.records_per_second, number(1, 10'000'000, "Limit on blob records that repair scans per second."));
   KR_OPTION(repair.interval, time(kSecond, kAny, "Interval between periodic repair scans; at least 100 times as long as a scan takes, while all is well. A ring change, a lost disk or `kraken repair` starts a scan immediately."));
   add_process(table);
+  KR_OPTION(access.open, boolean("Let every host that reaches the node read, write and administer without a login. Must match on all nodes.", "the [network is trusted](../start/without-tls.md), or the swarm includes Uber Kraken agents"));
   KR_OPTION(access.enabled, boolean("Require [authentication](../guides/authentication.md). Implied by `access.htpasswd`, `access.rules` and `access.issuers`. Users and permissions from `kraken user` and `kraken grant` apply in addition to those settings."));
   KR_OPTION(access.htpasswd, reloads(path("File of users and bcrypt password hashes, as written by `htpasswd -B`. Enables [authentication](../guides/authentication.md). Must match on all nodes.")));
   KR_OPTION(access.rules, reloads({Kind::kAccessRules, "[Authorization](../guides/authorization.md) rules, as `{repositories: [team-a/**], "
-                                                       "to: [user:alice], may: [pull, push]}`. Rules are additive. With no rules, "
-                                                       "authenticated users may pull, push and overwrite, agents may pull, and anonymous "
-                                                       "requests are denied. Must match on all nodes."}));
+                                                       "to: [user:alice], may: [pull, push]}`. Rules are additive. Without a rule or a "
+                                                       "grant, users may do nothing, and agents may pull. Must match on all nodes."}));
   KR_OPTION(access.issuers, reloads({Kind::kIssuers, "Trusted JWT issuers, as `{issuer, audience, claims}`; see [authentication](../guides/authentication.md). Must match on all nodes."}));
   KR_OPTION(access.audit.file, reloads(path("Audit log file. Every write, denied request and failed login is logged as a JSON line before the "
                                             "response is sent. If empty, there is no audit log.")));
   KR_OPTION(access.audit.required, reloads(boolean("Also log each write before it is carried out, and reject it with 503 if that fails.")));
   KR_OPTION(access.realm, text("URL where clients fetch bearer tokens. If empty, `/token` on the requested host.", "a proxy in front of the nodes terminates TLS; for example `https://registry.example.com/token`"));
-  KR_OPTION(p2p.encryption, choice({"on", "off"}, "Require mutual [TLS](../guides/tls.md) for peer-to-peer transfers. Enable it on all agents before the nodes.", "the network is not trusted"));
+  KR_OPTION(p2p.encryption, peer_encryption());
   KR_OPTION(p2p.access, reloads(choice({"on", "off"}, "With authentication enabled, serve pieces only to peers that present a capability for the blob; see [authorization](../guides/authorization.md). With `off`, any peer can download private images. Agents apply a change within 30 seconds. Must match on all nodes.", "the swarm includes Uber Kraken agents")));
   KR_OPTION(install.package, reloads(text("Digest of the Debian package in the repository `kraken/dist` that `GET /install` installs, and serves without authentication. The [deployment scripts](../start/ssh.md) set it. If empty, `/install` returns 404.")));
   KR_OPTION(install.defaults, reloads(list("Defaults for the variables of the `/install` script, as `NAME=value`. They are public. The deployment scripts set them.")));
@@ -467,7 +471,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(build_index.remotes, {Kind::kRemotes, "Additional replication targets, in the format of `remotes`."});
   KR_OPTION(build_index.port, port("Port for the tag API."));
   KR_OPTION(build_index.write_through, boolean("Acknowledge a tag push only after the backend has stored it, or after 30 seconds with a Warning header.", "another system reads the backend right after each push"));
-  KR_OPTION(build_index.upstream_tag_ttl, time(kSecond, 720 * kHour, "Time for which a node serves a cached tag before it checks the upstream registry again. Preheat always checks.", "the upstream limits requests, or moved tags must be seen sooner"));
+  KR_OPTION(build_index.upstream_tag_ttl, time(0, 720 * kHour, "Time for which a node serves a cached tag without asking the upstream registry. With 0, it asks at each pull, and at most once a second for a tag. Preheat always asks.", "the upstream limits requests, and a moved tag may be seen late"));
   KR_OPTION(proxy.port, port("Port for the registry API (push and pull)."));
   KR_OPTION(proxy.balanced_port, port("Port for the cluster-wide registry, tag and blob APIs, which replaces a load balancer; 0 disables it.", true));
   KR_OPTION(proxy.server.prefetch_min_blob_size, bytes(0, kAny, "Minimum size of a blob to prefetch."));
@@ -478,8 +482,6 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(registry.names, reloads(list("Names of this cluster in image references, as `HOST[:PORT]`. [Runtimes](../start/runtimes.md) pull them through their agent. Must match on all nodes.")));
   KR_OPTION(registry.mirrors, reloads(list("Registries to [cache](../guides/pull-through-cache.md) and to pull through the agents, as `[http://]HOST[:PORT]`. With `*`, runtimes try the agent for all registries, and get 404 for those that are no upstream. Must match on all nodes.")));
   KR_OPTION(registry.passthrough, boolean("Serve the private images of `registry.mirrors` to clients whose [pull secret](../guides/pull-through-cache.md#pass-pull-secrets-through) the registry accepts. Requires authentication. Must match on all nodes."));
-  KR_OPTION(registry.reject_unknown_ns, boolean("Return 404 when a pull's `?ns=` names neither this cluster nor an upstream registry. By "
-                                             "default the parameter is then ignored. Agents follow the nodes' setting."));
   return table.take();
 }
 
@@ -498,9 +500,10 @@ std::vector<Option<AgentConfig>> make_agent_options() {
                                                                    "from a node's replica or the agent's cache, with the age in a Warning header.", "availability matters more than the newest tag"));
   KR_OPTION(agent.access, choice({"host", "repository", "user"}, "[Access control](../guides/authorization.md#agents) for clients on loopback and in `agent.trusted_networks`. With `host`, they pull with the agent's permissions. `repository` also never serves a blob under a repository name that no node has confirmed. With `user`, they need credentials like all other clients.", "tenants share the host"));
   KR_OPTION(agent.trusted_networks, list("Addresses or CIDR networks whose clients are treated like those on loopback: they need neither TLS nor credentials.", "the agent runs in a container with published ports"));
+  KR_OPTION(agent.local_users, list("Accounts of this host, by name or numeric ID, that pull with the agent's permissions, as root and the agent's own user do. Other accounts need a login for private content.", "rootless Podman or a model client runs without a login"));
   KR_OPTION(agent.background_fill, boolean("Download the rest of a layer of which clients have read only ranges, while nothing else is being downloaded.", "lazy clients should cause no traffic beyond their reads"));
   KR_OPTION(agent.direct_max, bytes(0, 1 * kGiB, "Maximum size of a blob that is fetched directly from a node over HTTP, bypassing the swarm."));
-  KR_OPTION(p2p.encryption, choice({"on", "off"}, "Require mutual [TLS](../guides/tls.md) for peer-to-peer transfers. Enable it on all agents before the nodes.", "the network is not trusted"));
+  KR_OPTION(p2p.encryption, peer_encryption());
   KR_OPTION(p2p.grace, time(0, 365 * 24 * kHour, "How long this agent accepts an expired peer capability while no node is reachable. Capabilities expire one hour after they are issued."));
   KR_OPTION(cluster.hosts, list("One or more nodes of the cluster, contacted on `node_ports`."));
   KR_OPTION(cluster.dns, text("DNS name that resolves to the nodes. Alternative to `cluster.hosts`."));

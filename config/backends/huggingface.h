@@ -10,6 +10,7 @@ struct HuggingFaceBackend {
   std::string address = "huggingface.co";  // [scheme://]host[:port][/path]
   std::string strip_prefix;
   std::string token_file;
+  bool keep_deleted_tags = false;
   friend bool operator==(const HuggingFaceBackend&, const HuggingFaceBackend&) = default;
 };
 
@@ -17,6 +18,7 @@ void fields(Is<HuggingFaceBackend> auto& hub, const auto& each) {
   each("address", hub.address);
   each("strip_prefix", hub.strip_prefix);
   each("token_file", hub.token_file);
+  each("keep_deleted_tags", hub.keep_deleted_tags);
 }
 
 BackendCheck check(HuggingFaceBackend& hub, const std::string& type);

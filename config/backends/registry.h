@@ -24,6 +24,7 @@ struct RegistryBackend {
   std::string credential_helper = {};
   std::vector<std::string> realms = {};  // token servers in other domains that may get the credentials
   bool passthrough = false;
+  bool keep_deleted_tags = false;
   bool is_mirror = false;  // made for registry.mirrors, and so without an account
   friend bool operator==(const RegistryBackend&, const RegistryBackend&) = default;
 };
@@ -33,6 +34,7 @@ void fields(Is<RegistryBackend> auto& registry, const auto& each) {
   each("timeout", registry.timeout);
   each("strip_prefix", registry.strip_prefix);
   each("aliases", registry.aliases);
+  each("keep_deleted_tags", registry.keep_deleted_tags);
   each("security.basic.username", registry.username);
   each("security.basic.password", registry.password);
   each("security.basic.password_file", registry.password_file);
