@@ -6,7 +6,6 @@
 #include <cmath>
 #include <limits>
 #include <numeric>
-#include <re2/re2.h>
 #include <utility>
 #include <vector>
 
@@ -66,6 +65,8 @@ const Unit* time_unit(std::string_view text) {
   return unit == std::end(kTimeUnits) ? nullptr : unit;
 }
 
+bool is_bare_number(std::string_view text) { return !text.empty() && text.find_first_not_of("0123456789.") == std::string_view::npos; }
+
 /// A leading decimal number with an optional fraction; what follows is left in `text`.
 bool take_number(std::string_view& text, std::uint64_t& whole, double& fraction) {
   const auto end = std::find_if(text.begin(), text.end(), [](char c) { return c < '0' || c > '9'; });
@@ -118,12 +119,8 @@ Result<std::uint64_t> parse_integer(std::string_view text) {
 
 Result<Duration> parse_duration(std::string_view text) {
   std::string_view rest = trim(text);
-  if (auto integer = parse_integer(rest); integer) {
-    if (*integer > static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max())) {
-      return fail(Code::kInvalidArgument, "\"{}\" is longer than 292 years", text);
-    }
-    return Duration(static_cast<std::int64_t>(*integer));
-  }
+  if (rest == "0") return Duration::zero();
+  if (is_bare_number(rest)) return fail(Code::kInvalidArgument, "{0} needs a unit, as in {0}s or {0}d", rest);
   std::uint64_t sum = 0;
   const bool empty = rest.empty();
   while (!rest.empty()) {
@@ -132,6 +129,9 @@ Result<Duration> parse_duration(std::string_view text) {
     if (!take_number(rest, whole, fraction)) break;
     const auto end = std::find_if(rest.begin(), rest.end(), [](char c) { return c >= '0' && c <= '9'; });
     const std::string_view name = rest.substr(0, static_cast<std::size_t>(end - rest.begin()));  // and spaces around it
+    if (trim(name) == "M") {
+      return fail(Code::kInvalidArgument, "\"{}\" has the unit M, which may mean minutes or months; write m for minutes, or 30d for each month", text);
+    }
     const Unit* unit = time_unit(name);
     if (unit == nullptr) {
       return fail(Code::kInvalidArgument, "\"{}\" is not a duration: the units are d, h, m, s, ms, us and ns, as in 1m30s", text);
@@ -145,43 +145,9 @@ Result<Duration> parse_duration(std::string_view text) {
   return Duration(static_cast<std::int64_t>(sum));
 }
 
-std::string doubt_of_duration(std::string_view text) {
-  // Uber Kraken's files count nanoseconds, but in round numbers.
-  constexpr std::uint64_t kRound = 10'000'000;
-  if (parse_integer(text).value_or(0) % kRound == 0) return {};
-  return fmt::format("is {0} nanoseconds because it has no unit; did you mean {0}s?", trim(text));
-}
-
-std::string doubt_of_months(std::string_view text) {
-  text = trim(text);
-  const std::uint64_t count = text.ends_with('M') ? parse_integer(text.substr(0, text.size() - 1)).value_or(0) : 0;
-  if (count == 0 || count > 9999) return {};
-  return fmt::format("{0} is {1} minutes; write {2}d for {1} months, or {1}m for minutes", text, count, count * 30);
-}
-
-std::string doubt_of_size(std::string_view text) {
-  text = trim(text);
-  if (!text.contains('.') || text.find_first_not_of("0123456789.") != std::string_view::npos) return {};
-  return fmt::format("is {0} bytes because it has no unit; write a size such as {0}GB, or for a reserve a percentage such as 20%", text);
-}
-
-std::string doubt_of_expression(std::string_view text) {
-  static const RE2 star(R"(((?:^|[^\\])[\w/-])\*)");  // repeats one literal character
-  std::string meant(text);
-  if (RE2::GlobalReplace(&meant, star, R"(\1.*)") == 0) return {};
-  if (meant.contains('/') && !meant.starts_with('^')) meant.insert(0, "^");
-  return fmt::format(R"("{}" is a regular expression, in which * only repeats the preceding character; did you mean "{}"?)", text, meant);
-}
-
-Result<Duration> parse_period(std::string_view text) {
-  if (parse_integer(text).value_or(0) != 0)
-    return fail(Code::kInvalidArgument, "the period {0} needs a unit, as in {0}s or {0}d", trim(text));
-  if (const std::string doubt = doubt_of_months(text); !doubt.empty()) return fail(Code::kInvalidArgument, "{}", doubt);
-  return parse_duration(text);
-}
-
 Result<std::uint64_t> parse_bytes(std::string_view text) {
   std::string_view rest = trim(text);
+  if (rest != "0" && is_bare_number(rest)) return fail(Code::kInvalidArgument, "{0} needs a unit, as in {0}GB, {0}MB or {0}B", rest);
   std::uint64_t whole = 0;
   double fraction = 0;
   std::uint64_t sum = 0;
@@ -219,6 +185,7 @@ Result<std::uint64_t> parse_bits(std::string_view text) {
 Result<DiskAmount> parse_disk_amount(std::string_view text) {
   std::string_view number = trim(text);
   DiskAmount amount;
+  if (number != "0" && is_bare_number(number)) return fail(Code::kInvalidArgument, "{0} needs a unit, as in {0}GB, or a percentage such as 20%", number);
   if (!number.ends_with('%')) {
     KR_TRY(amount.bytes, parse_bytes(text));
     return amount;

@@ -1,9 +1,9 @@
 #pragma once
-// The scalar grammars of the configuration, both ways; letter case means nothing. Durations are Go's ("1h30m", "300ms"; a
-// bare integer is nanoseconds) and what people write besides: "1d", "5min", "1h 30m". Sizes are stock Kraken's datasize: a
-// number and B, K, KB, M, MB, ..., powers of 1024 as KiB and MiB, which are the same here; a bare number is bytes. Bits are a
-// number and bit, Kbit, Mbit, Gbit, powers of 1000. Errors: kInvalidArgument, saying what would have been right; the caller
-// adds where. Threads: pure functions.
+// The scalar grammars of files, flags and requests, both ways. Durations are Go's ("1h30m", "300ms") and what people write
+// besides: "1d", "5min", "1h 30m". Sizes are stock Kraken's datasize: a number and B, K, KB, M, MB, ..., powers of 1024 as KiB
+// and MiB, which are the same here. Both need a unit, unless they are 0. Letter case means nothing, except that "M" is no unit
+// of time: it may mean months. Bits are a number and bit, Kbit, Mbit, Gbit, powers of 1000; their keys name the unit, so it may
+// be left out. Errors: kInvalidArgument, saying what would have been right; the caller adds where. Threads: pure functions.
 
 #include <cstdint>
 #include <string>
@@ -18,13 +18,6 @@ namespace kraken::config {
 Result<bool> parse_boolean(std::string_view text);
 Result<std::uint64_t> parse_integer(std::string_view text);
 Result<Duration> parse_duration(std::string_view text);
-/// For what Uber Kraken's files do not have, such as a flag: a doubtful duration is an error.
-Result<Duration> parse_period(std::string_view text);
-/// Why a valid value was probably meant otherwise, to follow its name; empty if it is unremarkable.
-std::string doubt_of_duration(std::string_view text);  // it has no unit
-std::string doubt_of_months(std::string_view text);    // "6M" is minutes
-std::string doubt_of_size(std::string_view text);      // a fraction without a unit
-std::string doubt_of_expression(std::string_view text);  // a regular expression that is written like a shell's pattern
 Result<std::uint64_t> parse_bytes(std::string_view text);
 Result<std::uint64_t> parse_bits(std::string_view text);
 /// A size, or a percentage such as "20%".

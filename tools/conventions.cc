@@ -34,7 +34,7 @@ void accept_units(CLI::Option& option) {
   const bool is_whole = !option.get_type_name().starts_with("FLOAT");
   const auto to_seconds = [is_whole](std::string& text) -> std::string {
     if (text.find_first_not_of("0123456789.-") == std::string::npos) return {};
-    const auto period = config::parse_period(text);
+    const auto period = config::parse_duration(text);
     if (!period) return period.error().detail;
     text = is_whole ? fmt::format("{:.0f}", std::ceil(in_seconds(*period))) : fmt::format("{}", in_seconds(*period));
     return {};

@@ -22,8 +22,6 @@ net::Task<Applied> set_quota(Context& context, const RequestHead& head, api::Tea
   const auto row = metadata::kQuotas.of(pattern);
   if (head.method == http::Method::kDelete) co_return co_await remove_row(context, row, pattern + " had no quota");
   KR_CO_TRY(const std::uint64_t bytes, config::parse_bytes(request.size));
-  if (const std::string doubt = config::doubt_of_size(request.size); !doubt.empty())
-    co_return fail(Code::kInvalidArgument, "the quota {}", doubt);
   KR_CO_CHECK(co_await context.metadata.settings().put(row, bytes));
   KR_CO_TRY(Applied applied, co_await await_nodes(context, row));
   const std::string example = pattern.substr(0, pattern.find('*')) + (pattern.contains('*') ? "x" : "");

@@ -47,7 +47,7 @@ class Site(Production):
         self.cleanup.callback(self.pool.shutdown, wait=False)
 
     def complete(self, process, text):
-        return super().complete(process, text).replace('store: {', f'store: {{"size": {CACHE_BYTES}, ')
+        return super().complete(process, text).replace('store: {', f'store: {{"size": "{CACHE_BYTES}B", ')
 
     def of(self, origin: str) -> list[Blob]:
         return [blob for blob in self.blobs if blob.origin == origin]

@@ -33,7 +33,7 @@ def test_logins_and_own_authorities(kraken):
         tokens = TokenServer(authority, hosts[1], "kraken", TOKEN)  # a password goes to no other host
         with open(f"{folder}/htpasswd", "w", encoding="ascii") as file:
             file.write(f"kraken:{BASIC_HASHED}\n")
-        remote = lambda host, password, ca: (f"{{address: '{host}:5000', type: registry, match: [library/], "
+        remote = lambda host, password, ca: (f"{{address: '{host}:5000', type: registry, match: [^library/], "
                                              f"security: {{basic: {{username: kraken, password: {password}}}, tls: {{ca: '{ca}'}}}}}}")
         # An authority that did not sign the registry's certificate is any other one.
         stranger = Authority(tempfile.mkdtemp(dir=folder))

@@ -292,7 +292,7 @@ def test_any_registry_is_a_remote(kraken):
         other.registry_port = 5000
         with open(f"{folder}/registry.yml", "w", encoding="utf-8") as file:
             file.write(f"version: 0.1\nstorage: {{filesystem: {{rootdirectory: {folder}/data}}}}\nhttp: {{addr: '{other.host}:5000'}}\n")
-        cluster.node_yaml = f"remotes: {{mirror: {{address: 'http://{other.host}:5000', type: registry, match: [library/]}}}}\n"
+        cluster.node_yaml = f"remotes: {{mirror: {{address: 'http://{other.host}:5000', type: registry, match: [^library/]}}}}\n"
         cluster.write_config(cluster.nodes[0])
         cluster.start()
         with subprocess.Popen([docker_registry(folder), "serve", f"{folder}/registry.yml"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as registry:

@@ -29,7 +29,7 @@ class Site(Production):
     eviction = Production.eviction | {"above": 60, "down_to": 55, "idle": "60s", "interval": "10s"}
 
     def __init__(self, released, kraken, shards):
-        super().__init__(released, agents=AGENTS, shards=shards, settings=SETTINGS, agent_yaml=f"  size: {CACHE_BYTES}\n", upstream_link={"latency": 0.02, "rate": 20e6})
+        super().__init__(released, agents=AGENTS, shards=shards, settings=SETTINGS, agent_yaml=f"  size: {CACHE_BYTES}B\n", upstream_link={"latency": 0.02, "rate": 20e6})
         self.upgraded = kraken
         self.hosts = {agent: threading.Lock() for agent in self.agents}  # held while the host pulls, or is being replaced
         self.replaced = 0

@@ -196,7 +196,7 @@ def site(kraken, tmp_path):
 @pytest.mark.parametrize("seed", [1, *(pytest.param(seed, marks=pytest.mark.long) for seed in range(2, 6))])
 def test_nobody_gets_more_or_less_than_the_model_allows(site, kraken, seed):
     model = Model(site.start(), seed, routes_of(kraken))
-    site.must("quota", "set", "churn/**", str(QUOTA))
+    site.must("quota", "set", "churn/**", f"{QUOTA}B")
     model.appoint("red")
     for change in (model.grant, model.token, model.block, model.configure):
         change(model.chance.choice(TEAMS))

@@ -191,7 +191,7 @@ def test_no_route_opens_a_blocked_image_a_private_image_or_a_full_quota(kraken: 
         deleted.push(site, "team-a/full")
         assert site.ask(site.node, "DELETE", f"/v2/team-a/full/manifests/{digest_of(deleted.manifest)}", basic("alice")).status == 202
         MarkedImage(b"<stored>").push(site, "team-a/full")
-        site.must("quota", "set", "team-a/full", "500")
+        site.must("quota", "set", "team-a/full", "500B")
         full = Target("team-a/full", "new", digest_of(deleted.manifest), deleted.manifest)
         adding = [route for route in routes if route.action in ("start upload", "put manifest")]
         assert len(adding) >= 6

@@ -16,26 +16,25 @@ TEST(Values, SizesAreStocksDatasize) {
     const char* text;
     std::uint64_t bytes;
   };
-  for (const Row& row : {Row{"4MB", 4194304}, Row{"4M", 4194304}, Row{"50G", 53687091200}, Row{"1 GB", 1073741824}, Row{"10", 10},
+  for (const Row& row : {Row{"4MB", 4194304}, Row{"4M", 4194304}, Row{"50G", 53687091200}, Row{"1 GB", 1073741824},
                          Row{"512kb", 524288}, Row{"0", 0}, Row{"7B", 7}, Row{"1.5MB", 1572864}, Row{"10GiB", 10737418240}, Row{"10gi", 10737418240},
                          Row{"1 KiB", 1024}}) {
     const auto parsed = parse_bytes(row.text);
     ASSERT_TRUE(parsed) << row.text;
     EXPECT_EQ(*parsed, row.bytes) << row.text;
   }
-  for (const char* bad : {"", "MB", "4X", "4MBB", "4BiB", "4I", "4iB", "-1", "4 4", "99999999999999999999", "9999999999GB"}) {
+  for (const char* bad : {"", "10", "0.2", "1024", "MB", "4X", "4MBB", "4BiB", "4I", "4iB", "-1", "4 4", "99999999999999999999", "9999999999GB"}) {
     EXPECT_FALSE(parse_bytes(bad)) << bad;
   }
 }
 
-TEST(Values, TimesAreGosAndBareIntegersAreNanoseconds) {
+TEST(Values, TimesAreGos) {
   EXPECT_EQ(*parse_duration("5s"), 5s);
   EXPECT_EQ(*parse_duration("300ms"), 300ms);
   EXPECT_EQ(*parse_duration("1h30m"), 90min);
   EXPECT_EQ(*parse_duration("1.5s"), 1500ms);
-  EXPECT_EQ(*parse_duration("3000000000"), 3s);
   EXPECT_EQ(*parse_duration("0"), 0s);
-  for (const char* written : {"90m", "90min", "90 mins", "1h 30m", "1 hour 30 minutes", "1H30M", "5400 SEC"}) EXPECT_EQ(*parse_duration(written), 90min) << written;
+  for (const char* written : {"90m", "90min", "90 mins", "1h 30m", "1 hour 30 minutes", "1H30MIN", "5400 SEC"}) EXPECT_EQ(*parse_duration(written), 90min) << written;
   EXPECT_EQ(*parse_duration("1d"), 24h);
   EXPECT_EQ(*parse_duration("1 week"), 168h);
   EXPECT_EQ(*parse_duration("5\xC2\xB5s"), Duration(5000));
@@ -61,29 +60,18 @@ TEST(Values, WhatIsPrintedReadsBackAsItWas) {
 }
 
 TEST(Values, ADiskAmountIsASizeOrAPercentage) {
-  for (const auto& [text, bytes] : {std::pair("1KB", 1024U), {"20%", 200U}, {" 12.5 % ", 125U}, {"0%", 0U}, {"7", 7U}}) {
+  for (const auto& [text, bytes] : {std::pair("1KB", 1024U), {"20%", 200U}, {" 12.5 % ", 125U}, {"0%", 0U}, {"7B", 7U}, {"0", 0U}}) {
     const DiskAmount amount = parse_disk_amount(text).value();
     EXPECT_EQ(amount.of(1000), bytes) << text;
     EXPECT_EQ(parse_disk_amount(format_disk_amount(amount)).value(), amount) << text;
   }
-  for (const char* text : {"%", "100%", "-1%", "nan%", "12,5%", "1GB%", "20%%", "much"}) EXPECT_FALSE(parse_disk_amount(text)) << text;
+  for (const char* text : {"%", "100%", "-1%", "nan%", "12,5%", "1GB%", "20%%", "much", "20", "0.2"}) EXPECT_FALSE(parse_disk_amount(text)) << text;
 }
 
-TEST(Values, APeriodNeedsAnUnambiguousUnit) {
-  EXPECT_EQ(parse_period("90d").value(), std::chrono::days(90));
-  EXPECT_EQ(parse_period("6m").value(), std::chrono::minutes(6));
-  EXPECT_EQ(parse_period("0").value(), Duration::zero());
-  EXPECT_EQ(parse_period("3600").error().detail, "the period 3600 needs a unit, as in 3600s or 3600d");
-  EXPECT_EQ(parse_period("6M").error().detail, "6M is 6 minutes; write 180d for 6 months, or 6m for minutes");
-}
-
-TEST(Values, DoubtsFollowFromTheType) {
-  EXPECT_EQ(doubt_of_duration("2592000"), "is 2592000 nanoseconds because it has no unit; did you mean 2592000s?");
-  for (const char* text : {"0", "30d", "5000000000"}) EXPECT_EQ(doubt_of_duration(text), "") << text;
-  EXPECT_TRUE(doubt_of_size("0.2").starts_with("is 0.2 bytes"));
-  for (const char* text : {"0.2GB", "1024", "20%"}) EXPECT_EQ(doubt_of_size(text), "") << text;
-  EXPECT_TRUE(doubt_of_expression("team-a/*").ends_with(R"(did you mean "^team-a/.*"?)"));
-  for (const char* text : {".*", "^team-a/.*", "v[0-9]*", R"(\d*)"}) EXPECT_EQ(doubt_of_expression(text), "") << text;
+TEST(Values, ADurationNeedsAnUnambiguousUnit) {
+  EXPECT_EQ(parse_duration("3600").error().detail, "3600 needs a unit, as in 3600s or 3600d");
+  EXPECT_FALSE(parse_duration("3000000000"));
+  for (const char* text : {"6M", "6 M", "1.5M", "1H30M", "1M15d"}) EXPECT_TRUE(parse_duration(text).error().detail.contains("minutes or months")) << text;
 }
 
 TEST(Values, EditDistanceCountsChanges) {
