@@ -30,8 +30,7 @@ void Remote::learn_cluster(std::string id) const {
 
 Remotes::Remotes(const config::NodeConfig& config) {
   for (const auto* list : {&config.remotes, &config.build_index.remotes})
-    for (const config::Remote& remote : *list)
-      if (remote.wrong.empty() && find(remote.name) == nullptr) all_.push_back(std::make_unique<const Remote>(remote));
+    for (const config::Remote& remote : *list) all_.push_back(std::make_unique<const Remote>(remote));
 }
 
 const Remote* Remotes::find(std::string_view name) const {

@@ -34,6 +34,7 @@ Replication::Replication(Lane::Options options, const Remotes& remotes, Content 
       continue;
     }
     server->actions = "pull,push";
+    server->plaintext = remote->settings().plaintext;
     server->dial_timeout = std::chrono::seconds(5);
     server->elsewhere.allowed = config::HostList::parse(remote->settings().allow_redirect).value_or(config::HostList());
     lanes_.push_back(std::make_unique<Lane>(options_, *remote, content_, client, *std::move(server)));

@@ -7,7 +7,7 @@
 #include <map>
 #include <mutex>
 
-#include "config/host.h"
+#include "config/address.h"
 #include "config/registry_name.h"
 #include "http/client.h"
 #include "src/base/log.h"
@@ -144,20 +144,12 @@ Backends Backends::make(const config::NodeConfig& config, http::Client& client, 
   Backends out;
   out.hub_link_ = std::make_shared<HubLink>();
   const std::size_t nodes = std::max<std::size_t>(config.hashstate.size(), 1);
-  // An entry without a valid namespace may be meant for any repository that no other entry has.
-  for (const bool has_namespace : {true, false}) {
-    const auto add = [&](std::vector<config::Backend> entries, bool blobs, bool tags) {
-      for (config::Backend& entry : entries) {
-        if (has_namespace != (!entry.names.empty() && re2::RE2(entry.names, re2::RE2::Quiet).ok())) continue;
-        if (!has_namespace) entry.names.clear();
-        if (entry.name.empty()) entry.name = entry.type.empty() ? "invalid" : entry.type;
-        out.add(entry, blobs, tags, client, files, nodes);
-      }
-    };
-    add(config.origin.backends, true, false);
-    add(config.build_index.backends, false, true);
-    add(config.backends, true, true);
-  }
+  const auto add = [&](const std::vector<config::Backend>& entries, bool blobs, bool tags) {
+    for (const config::Backend& entry : entries) out.add(entry, blobs, tags, client, files, nodes);
+  };
+  add(config.origin.backends, true, false);
+  add(config.build_index.backends, false, true);
+  add(config.backends, true, true);
   out.mirrored_ = std::make_unique<Mirrored>(client, files);
   out.mirrored_->passthrough = config.registry.passthrough;
   out.set_mirrors(config.registry.mirrors);
@@ -181,9 +173,7 @@ void Backends::set_mirrors(const std::vector<std::string>& addresses) {
       auto& upstream = entry.settings.emplace<config::RegistryBackend>();
       upstream.address = address;
       upstream.is_mirror = true;
-      const auto url = http::parse_url(address);
-      upstream.passthrough =
-          mirrored_->passthrough && (!url || url->scheme != "http" || config::is_loopback(url->host));
+      upstream.passthrough = mirrored_->passthrough && !config::is_plaintext(address, true);
       one.secrets_ = secrets_;
       one.pauses_ = pauses_;
       one.add(entry, true, true, mirrored_->client, mirrored_->files, 1);

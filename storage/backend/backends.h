@@ -58,7 +58,7 @@ class Backends {
  public:
   /// None.
   Backends();
-  /// `client` and `files` outlive it. An entry that cannot be used is treated as down until its setup succeeds.
+  /// `client` and `files` outlive it. An entry whose files are missing is down until its setup succeeds.
   static Backends make(const config::NodeConfig& config, http::Client& client, net::FilePool& files);
   /// One place for whatever matches the pattern: of whoever has no configuration.
   static Backends one(const std::string& pattern, std::unique_ptr<const Place> place);

@@ -6,9 +6,8 @@
 
 #include "config/connection_string.h"
 #include "http/host_line.h"
-#include "src/base/file.h"
+#include "src/base/secret.h"
 #include "src/net/dial.h"
-#include "src/net/listen.h"
 #include "storage/backend/gcs/gcs.h"
 #include "storage/backend/hdfs/hdfs.h"
 #include "storage/backend/http_files/http_files.h"
@@ -76,7 +75,7 @@ Result<std::unique_ptr<Backend>> make(const config::RegistryBackend& settings, c
                                       const Means& means) {
   KR_TRY(Registry::Options options, registry_options(settings, entry.tls));
   KR_TRY(options.elsewhere.allowed, config::HostList::parse(entry.allow_redirect));
-
+  options.plaintext = entry.plaintext;
   options.pauses = means.pauses;
   options.pauses_logins = true;
   options.is_mirror = settings.is_mirror;
@@ -95,7 +94,7 @@ Result<std::unique_ptr<Backend>> make(const config::S3Backend& settings, const c
 
 Result<std::unique_ptr<Backend>> make(const config::GcsBackend& settings, const config::Backend& entry,
                                       const Means& means) {
-  KR_TRY(auto options, Gcs::options_of(settings, environment));
+  KR_TRY(auto options, Gcs::options_of(settings, environment, entry.plaintext));
   KR_TRY(options.access.elsewhere.allowed, config::HostList::parse(entry.allow_redirect));
   KR_CHECK(use_files(entry.tls, options.access.tls, options.access.elsewhere));
   return std::make_unique<Gcs>(means.client, means.files, std::move(options));
@@ -103,7 +102,6 @@ Result<std::unique_ptr<Backend>> make(const config::GcsBackend& settings, const 
 
 Result<std::unique_ptr<Backend>> make(const config::RedisBackend& settings, const config::Backend& entry,
                                       const Means& means) {
-  constexpr std::uint64_t kPasswordBytesMax = 4096;
   RedisCluster::Options servers{.files = means.files};
   servers.pace = means.writes;
   servers.is_cluster = !settings.redis_cluster.addrs.empty();
@@ -115,16 +113,19 @@ Result<std::unique_ptr<Backend>> make(const config::RedisBackend& settings, cons
   servers.login = {.username = settings.username,
                    .password = settings.password.text,
                    .password_file = settings.password_file,
-                   .db = settings.db};
-  if (!settings.password_file.empty()) KR_CHECK(file::read_all(settings.password_file, kPasswordBytesMax));
+                   .db = settings.db,
+                   .plaintext = entry.plaintext};
+  if (!settings.password_file.empty()) KR_CHECK(kraken::read_secret(settings.password_file));
   if (settings.tls || entry.tls != config::Backend::Tls()) {
     KR_TRY(TlsClients clients, tls_clients(entry.tls, {.name = settings.tls_name}));
     servers.login.tls = std::move(clients.own);
   }
   if (const auto& sentinel = settings.redis_sentinel; !sentinel.addrs.empty()) {
     servers.master_name = sentinel.master_name;
-    servers.sentinel_login = {
-        .username = sentinel.username, .password = sentinel.password.text, .tls = servers.login.tls};
+    servers.sentinel_login = {.username = sentinel.username,
+                              .password = sentinel.password.text,
+                              .tls = servers.login.tls,
+                              .plaintext = entry.plaintext};
   }
   Redis::Options options{
       .part_bytes = settings.part_size, .ttl = settings.ttl, .is_durable = entry.durable.value_or(false)};
@@ -151,6 +152,7 @@ Result<std::unique_ptr<Backend>> make(const config::SqlBackend& settings, const 
       server.user = settings.user;
       server.password = settings.password.text;
     }
+    server.plaintext = entry.plaintext;
     config::Backend::Tls files = entry.tls;
     if (!settings.ca.empty()) files.ca = settings.ca;
     open = [server, files = std::move(files)] { return open_mysql(server, files); };
@@ -189,8 +191,6 @@ Result<std::unique_ptr<Backend>> make(const config::HuggingFaceBackend& settings
                                       const Means& means) {
   HubClient::Options options;
   KR_TRY(options.address, http::parse_url((settings.address.contains("://") ? "" : "https://") + settings.address));
-  if (options.address.scheme == "http" && !settings.token_file.empty() && !net::is_loopback(options.address.host))
-    return fail(Code::kInvalidArgument, "refusing to send the token to {} without TLS", options.address.host);
   KR_TRY(options.elsewhere.allowed, config::HostList::parse(entry.allow_redirect));
   KR_TRY(TlsClients clients, tls_clients(entry.tls, {}));
   options.tls = std::move(clients.own);
@@ -207,6 +207,7 @@ config::Backend side_of(const config::Backend& entry, config::Backend side) {
   const auto* const redis = std::get_if<config::RedisBackend>(&side.settings);
   if (redis == nullptr || redis->tls) side.tls = entry.tls;
   side.allow_redirect = entry.allow_redirect;
+  side.plaintext = side.plaintext || entry.plaintext;
   return side;
 }
 
@@ -215,14 +216,12 @@ Result<std::unique_ptr<Backend>> make(const config::ShadowBackend& settings, con
   std::vector<Shadow::Side> sides;
   for (const config::Backend& side : settings.sides) {
     KR_TRY(auto backend, make_backend(side_of(entry, side), means));
-    const Traits traits = traits_of(side);
-    if (!traits.is_written) return fail(Code::kInvalidArgument, "a shadow backend requires two writable backends");
-    sides.emplace_back(std::move(backend), traits.layout);
+    sides.emplace_back(std::move(backend), traits_of(side).layout);
   }
   return std::make_unique<Shadow>(std::move(sides.at(0)), std::move(sides.at(1)));
 }
 
-/// Keeps nothing, or is of a type that this version lacks.
+/// Keeps nothing.
 Result<std::unique_ptr<Backend>> make(std::monostate, const config::Backend&, const Means&) { return nullptr; }
 
 Traits traits(const config::TestFsBackend& settings) {
@@ -266,9 +265,6 @@ Result<Registry::Options> registry_options(const config::RegistryBackend& settin
                                        : http::host_line(host, port, scheme == "https")};
   KR_TRY(options.realms, config::HostList::parse(settings.realms));
   if (settings.timeout > Duration::zero()) options.timeout = settings.timeout;
-  const bool is_plain = options.address.scheme == "http";
-  if (is_plain && (settings.passthrough || !options.credentials.empty()) && !net::is_loopback(options.address.host))
-    return fail(Code::kInvalidArgument, "refusing to send the password to {} without TLS", options.address.host);
   OfType files{.certificate = settings.certificate,
                .key = settings.key,
                .passphrase = settings.passphrase,
@@ -282,8 +278,6 @@ Result<Registry::Options> registry_options(const config::RegistryBackend& settin
 }
 
 Result<std::unique_ptr<Backend>> make_backend(const config::Backend& entry, const Means& means) {
-  if (!entry.wrong.empty())
-    return fail(Code::kInvalidArgument, "{}; correct it and restart the node", fmt::join(entry.wrong, "; "));
   return std::visit([&](const auto& settings) { return make(settings, entry, means); }, entry.settings);
 }
 
@@ -291,13 +285,12 @@ Result<std::shared_ptr<SecretCheck>> make_secret_check(const config::Backend& en
   KR_TRY(Registry::Options options, registry_options(std::get<config::RegistryBackend>(entry.settings), entry.tls));
   KR_TRY(options.elsewhere.allowed, config::HostList::parse(entry.allow_redirect));
   options.credentials = {};
+  options.plaintext = entry.plaintext;
   options.secrets = means.secrets;
   return std::make_shared<SecretCheck>(means.client, means.files, std::move(options));
 }
 
 Traits traits_of(const config::Backend& entry) {
-  const bool is_upstream = entry.type.starts_with("registry_") || entry.type == "http" || entry.type == "huggingface";
-  if (!entry.wrong.empty()) return {Layout(Layout::Names::kDocker, ""), !is_upstream, !is_upstream};
   return std::visit([](const auto& settings) { return traits(settings); }, entry.settings);
 }
 

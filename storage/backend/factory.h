@@ -54,7 +54,7 @@ Result<std::unique_ptr<Backend>> make_backend(const config::Backend& entry, cons
 /// REQUIRES: a registry with passthrough.
 Result<std::shared_ptr<SecretCheck>> make_secret_check(const config::Backend& entry, const Means& means);
 
-/// Of another registry; a password never goes there for everybody to read. `tls`: of its entry.
+/// Of another registry. `tls`: of its entry.
 Result<Registry::Options> registry_options(const config::RegistryBackend& settings,
                                            const config::Backend::Tls& tls = {});
 

@@ -7,7 +7,7 @@
 
 namespace kraken::backend {
 
-/// The file's content without trailing line ends. kDenied if it cannot be read.
+/// As src/base/secret.h reads it. kDenied if there is none.
 net::Task<std::string> read_secret(net::FilePool& files, std::string path);
 
 }  // namespace kraken::backend

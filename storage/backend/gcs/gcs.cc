@@ -32,14 +32,16 @@ Result<GcsAccess> access_of(const config::GcsBackend& settings) {
   return access;
 }
 
-/// A login goes through TLS, or stays on this host.
-Result<> check_way(const GcsAccess& access) {
+/// A login goes through TLS, or stays on this host, unless the entry allows plaintext.
+Result<> check_way(const GcsAccess& access, bool plaintext) {
   const bool is_secure = access.endpoint.scheme == "https";
-  if (!is_secure && !net::is_loopback(access.endpoint.host))
-    return fail(Code::kInvalidArgument, "refusing to send credentials to {} without TLS; use an https endpoint",
-                access.endpoint.host);
+  if (!is_secure && !plaintext && !net::is_loopback(access.endpoint.host))
+    return fail(
+        Code::kInvalidArgument,
+        "refusing to send credentials to {} without TLS; use an https endpoint, or add `plaintext: true` to the entry",
+        access.endpoint.host);
   const auto check_tokens = [&](const http::Url& server, std::string_view name) -> Result<> {
-    if (server.scheme == "https" || (!is_secure && net::is_loopback(server.host))) return {};
+    if (server.scheme == "https" || (!is_secure && (plaintext || net::is_loopback(server.host)))) return {};
     return fail(Code::kInvalidArgument, "the account's `{}` must use https", name);
   };
   if (const auto* const account = std::get_if<GcsAccount>(&*access.who))
@@ -53,12 +55,13 @@ Result<> check_way(const GcsAccess& access) {
 
 }  // namespace
 
-Result<Gcs::Options> Gcs::options_of(const config::GcsBackend& settings, const config::Environment& environment) {
+Result<Gcs::Options> Gcs::options_of(const config::GcsBackend& settings, const config::Environment& environment,
+                                     bool plaintext) {
   Options options;
   KR_TRY(options.access, access_of(settings));
   KR_TRY(options.access.who, GcsLogin::who(settings, environment));
   if (options.access.who) {
-    KR_CHECK(check_way(options.access));
+    KR_CHECK(check_way(options.access, plaintext));
   } else if (options.access.endpoint.scheme == "https") {
     return fail(Code::kInvalidArgument,
                 "missing credentials; set `access_file` to a service account key, or set `credentials: instance` to "

@@ -33,7 +33,8 @@ class Gcs final : public Backend {
   };
 
   /// Reads the file of the account's key, if there is one. kInvalidArgument, and what a file fails with.
-  static Result<Options> options_of(const config::GcsBackend& settings, const config::Environment& environment);
+  static Result<Options> options_of(const config::GcsBackend& settings, const config::Environment& environment,
+                                    bool plaintext = false);
 
   /// Client, files and clock outlive it. `files` reads and hashes what is written.
   Gcs(http::Client& client, net::FilePool& files, Options options, const Clock& clock = system_clock());

@@ -151,11 +151,19 @@ net::Task<GcsLogin::Given> GcsLogin::ask_instance(GcsInstance instance) {
 }
 
 net::Task<std::string> GcsLogin::subject_token(GcsIdentity identity) {
+  constexpr std::uint64_t kSourceBytesMax = 64 << 10;
+  if (!identity.token_source && identity.token_field.empty())
+    co_return co_await read_secret(files_, identity.token_file);
   http::ClientRequest request;
   request.headers = identity.source_headers;
+  const auto read_json = [&]() -> Result<std::string> {
+    auto text = file::read_all(identity.token_file, kSourceBytesMax);
+    if (!text) return fail(Code::kDenied, "cannot read credentials: {}", text.error().detail);
+    return text;
+  };
   // The source is usually local, so it counts as a configured address.
   auto reading = identity.token_source ? answer_of(*identity.token_source, Named::kBySettings, std::move(request))
-                                       : read_secret(files_, identity.token_file);
+                                       : files_.run(read_json);
   KR_CO_TRY(std::string token, co_await std::move(reading));
   if (identity.token_field.empty()) co_return token;
   token = string_field(nlohmann::json::parse(token, nullptr, false), identity.token_field.c_str());

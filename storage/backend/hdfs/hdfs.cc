@@ -4,7 +4,7 @@
 
 #include "src/base/log.h"
 #include "src/base/rng.h"
-#include "src/net/listen.h"
+#include "src/net/dial.h"
 #include "src/net/tls.h"
 #include "storage/backend/http_service.h"
 
@@ -61,9 +61,6 @@ Result<Hdfs::Options> Hdfs::options_of(const config::HdfsBackend& settings) {
   Options out;
   for (const std::string& text : settings.namenodes) {
     KR_TRY(auto namenode, net::parse_host_port(text));
-    if (!settings.delegation_token.empty() && !settings.https && !net::is_loopback(namenode.host))
-      return fail(Code::kInvalidArgument, "refusing to send the delegation token to {} without TLS; set `https`",
-                  namenode.host);
     out.access.namenodes.push_back(std::move(namenode));
   }
   if (settings.https) {

@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <iterator>
 
-#include "src/base/file.h"
 #include "src/net/file_pool.h"
 #include "storage/backend/egress_policy.h"
 #include "storage/backend/http_service.h"
+#include "storage/backend/secret_file.h"
 
 namespace kraken::backend {
 namespace {
@@ -18,7 +18,6 @@ using namespace std::chrono_literals;
 constexpr std::size_t kAnswerBytesMax = 8 << 20;
 constexpr std::size_t kRefusalBytesMax = 64 << 10;
 constexpr std::size_t kMessageShown = 200;
-constexpr std::uint64_t kTokenBytesMax = 4096;
 constexpr int kDataNodesMax = 3;  // that are tried for one file
 constexpr Duration kDialTimeout = 2s;
 constexpr Duration kFirstTimeout = 5s;  // of a read, before the other NameNodes are tried
@@ -117,10 +116,8 @@ bool may_be_elsewhere(const Error& error) {
 
 net::Task<std::string> HdfsService::token() {
   if (access_.token_file.empty()) co_return "";
-  auto text = co_await files_.run([this] { return file::read_all(access_.token_file, kTokenBytesMax); });
-  if (!text) co_return fail(Code::kDenied, "`delegation_token`: {}", text.error().detail);
-  while (text->ends_with('\n')) text->pop_back();
-  if (text->empty()) co_return fail(Code::kDenied, "`delegation_token`: {} is empty", access_.token_file);
+  auto text = co_await read_secret(files_, access_.token_file);
+  if (!text) co_return std::unexpected(std::move(text).error().within("`delegation_token`"));
   co_return text;
 }
 

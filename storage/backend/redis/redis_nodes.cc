@@ -5,6 +5,7 @@
 #include <boost/asio/query.hpp>
 #include <boost/asio/this_coro.hpp>
 
+#include "config/host.h"
 #include "src/net/pace.h"
 #include "src/net/stream.h"
 #include "storage/backend/backend.h"
@@ -153,6 +154,12 @@ net::Task<void> RedisNodes::log_in(Connection& connection, net::HostPort node, R
     KR_CO_TRY(login.password, co_await read_secret(files_, login.password_file));
   }
   if (login.password.empty()) co_return Result<>();
+  // A sentinel or a cluster on loopback may name a server elsewhere.
+  if (login.tls == nullptr && !login.plaintext && !config::is_loopback(node.host))
+    co_return fail(Code::kDenied,
+                   "redis {}:{}: refusing to send the password without TLS; set `tls: true`, or add `plaintext: true` "
+                   "to the entry",
+                   node.host, node.port);
   RedisCommand auth{.words = {"AUTH"}};
   if (!login.username.empty()) auth.words.push_back(login.username);
   auth.words.push_back(login.password);

@@ -29,6 +29,7 @@ struct RedisLogin {
   std::string password_file = {};  // instead of `password`; read for every new connection
   std::uint32_t db = 0;
   std::shared_ptr<const net::TlsClient> tls = nullptr;
+  bool plaintext = false;  // the password may go to another host without TLS
 };
 
 struct RedisCommand {

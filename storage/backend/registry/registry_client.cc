@@ -214,8 +214,8 @@ net::Task<Lasting<RegistryClient::Authorization>> RegistryClient::log_in(Challen
 
   const auto realm = http::parse_url(challenge.value("realm"));
   if (!realm) co_return fail(Code::kProtocol, "{} sent an authentication challenge without a valid realm", host);
-  if (realm->scheme != "https" &&
-      (options_.address.scheme == "https" || (!credentials.empty() && !config::is_loopback(realm->host))))
+  if (realm->scheme != "https" && (options_.address.scheme == "https" ||
+                                   (!credentials.empty() && !options_.plaintext && !config::is_loopback(realm->host))))
     co_return fail(Code::kDenied, "{} uses a token server without TLS, which is not allowed", host);
   if (!credentials.empty() && !is_same_site(host, realm->host) && !options_.realms.has(realm->host, realm->host))
     co_return fail(Code::kDenied,

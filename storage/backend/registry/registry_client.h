@@ -36,6 +36,7 @@ class RegistryClient {
     bool pauses_logins = false;  // costs a second login after a 401, which tells whether the credentials are at fault
     bool is_mirror = false;      // private repositories are expected, and count as missing
     std::shared_ptr<LentSecrets> secrets = nullptr;  // set if pull secrets pass through
+    bool plaintext = false;  // credentials may go to the token server of an http:// registry without TLS
   };
   /// `client` and `files` outlive it.
   RegistryClient(http::Client& client, net::FilePool& files, Options options)

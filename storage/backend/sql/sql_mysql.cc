@@ -201,7 +201,7 @@ void set_options(MYSQL& connection, const config::MysqlServer& server, const con
   if (!tls.cert.empty()) set_text(MYSQL_OPT_SSL_CERT, tls.cert);
   if (!tls.cert.empty()) set_text(MYSQL_OPT_SSL_KEY, tls.key.empty() ? tls.cert : tls.key);
 
-  const bool is_trusted = server.tls == Tls::kVerified || config::is_loopback(server.host);
+  const bool is_trusted = server.tls == Tls::kVerified || server.plaintext || config::is_loopback(server.host);
   std::string ways(kProofs);
   if (is_trusted) ways += kToTrusted;
   if (is_trusted && server.clear_password) ways += kInClear;
