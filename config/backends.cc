@@ -1,12 +1,12 @@
 #include "config/backends.h"
 
-#include <re2/re2.h>
-
 #include <algorithm>
 #include <array>
 
-#include "config/host.h"
+#include "config/expression.h"
 #include "config/host_list.h"
+#include "config/plaintext.h"
+#include "config/text.h"
 #include "config/tree.h"
 #include "config/values.h"
 
@@ -14,12 +14,10 @@ namespace kraken::config {
 namespace {
 
 constexpr std::string_view kNoop = "__noop__";
-/// Stock's settings that mean nothing yet.
-constexpr std::array<std::string_view, 1> kKeysLater{"security.enableHTTPFallback"};
 /// Stock's settings of how its client does what ours does by itself.
-constexpr std::array<std::string_view, 10> kKeysWithoutMeaning{"aws",
+constexpr std::array<std::string_view, 11> kKeysWithoutMeaning{"aws",
                                                                "download_part_size",
-
+                                                               "security.enableHTTPFallback",
                                                                "list_max_keys",
                                                                "buffer_guard",
                                                                "download_backoff",
@@ -47,6 +45,10 @@ Result<> read(const std::string& text, Duration& out) {
 }
 Result<> read(const std::string& text, std::uint64_t& bytes) {
   KR_TRY(bytes, parse_bytes(text));
+  return {};
+}
+Result<> read(const std::string& text, std::optional<bool>& out) {
+  KR_TRY(out, parse_boolean(text));
   return {};
 }
 Result<> read(const std::string& text, std::uint32_t& count) {
@@ -104,34 +106,31 @@ Tree written(const std::vector<NamedFile>& files) {
 /// What an entry has below `backend`.
 Tree written(const Backend& backend);
 
-/// Collects an entry's values with what is to be said of them.
+/// Collects an entry's values and its errors.
 class Reader {
  public:
   explicit Reader(const Tree& entry) : entry_(entry) {}
 
   /// The entry is what others have below `backend`.
-  Backend read_side() {
+  Result<Backend> read_side() {
     read_backend(entry_);
-    return std::move(out_);
+    return finish();
   }
 
-  Backend read_entry() {
+  Result<Backend> read_entry() {
     for (const auto& [key, value] : entry_.map) {
       if (key == "namespace") {
         out_.names = value.scalar;
       } else if (key == "name") {
-        out_.name = value.scalar;
+        if (value.kind != Tree::Kind::kNull) read_key(key, value, out_.name);
       } else if (key == "durable") {
-        const auto durable = parse_boolean(value.scalar);
-        if (!durable) wrong(value, fmt::format("has an invalid `durable`: {}", durable.error().detail));
-        if (durable) out_.durable = *durable;
+        read_key(key, value, out_.durable);
       } else if (key == "must_ready") {
-        const auto must = parse_boolean(value.scalar);
-        if (!must) wrong(value, fmt::format("has an invalid `must_ready`: {}", must.error().detail));
-        if (must) out_.must_ready = *must;
+        read_key(key, value, out_.must_ready);
+      } else if (key == "plaintext") {
+        read_key(key, value, out_.plaintext);
       } else if (key == "delete") {
-        out_.deletes = value.scalar != "never";  // doubts.cc says what else does not happen
-        out_.purges = value.scalar == "all";
+        read_delete(value);
       } else if (key == "tls") {
         read_tls(value);
       } else if (key == "concurrency") {
@@ -145,27 +144,52 @@ class Reader {
       } else if (key == "backend") {
         read_backend(value);
       } else {
-        out_.ignored.push_back(fmt::format("{}: backend key {} is not supported and is ignored", value.where(), key));
+        wrong(value,
+              fmt::format("has the unknown key \"{}\"; valid keys are namespace, backend, name, durable, delete, "
+                          "must_ready, tls, plaintext, concurrency, download_concurrency, bandwidth and "
+                          "allow_redirect",
+                          key));
       }
     }
     check_names();
     check_tls();
     if (out_.type.empty()) wrong(entry_, "has no backend type; add one, such as `backend: {testfs: {addr: ..}}`");
-    if (!out_.wrong.empty()) out_.settings = std::monostate();
-    return std::move(out_);
+    if (const auto safe = check_plaintext(out_); !safe) wrong(entry_, safe.error().detail);
+    return finish();
   }
 
  private:
+  static bool is_section(const Tree& tree) { return tree.kind == Tree::Kind::kMap || tree.kind == Tree::Kind::kNull; }
+
   void wrong(const Tree& at, const std::string& what) {
-    out_.wrong.push_back(fmt::format("{}: backend entry {}", at.where(), what));
+    errors_.push_back(fmt::format("{}: backend entry {}", at.where(), what));
+  }
+
+  Result<Backend> finish() {
+    if (!errors_.empty()) return fail(Code::kInvalidArgument, "{}", fmt::join(errors_, "; "));
+    return std::move(out_);
+  }
+
+  template <class Member>
+  void read_key(std::string_view key, const Tree& value, Member& member) {
+    const Result<> done = read(value, member);
+    if (!done) wrong(value, fmt::format("has an invalid {}: {}", key, done.error().detail));
   }
 
   void check_names() {
     if (out_.names.empty()) return wrong(entry_, "has no `namespace`; use `.*` to match all repositories");
-    const re2::RE2 pattern(out_.names, re2::RE2::Quiet);
-    if (pattern.ok()) return;
-    wrong(entry_, fmt::format("has the namespace \"{}\", which is not a valid regular expression: {}", out_.names,
-                              pattern.error()));
+    const auto valid = check_syntax(out_.names);
+    if (!valid) wrong(entry_, "has an invalid namespace: " + valid.error().detail);
+  }
+
+  void read_delete(const Tree& value) {
+    const std::string word = lower_case(value.scalar);
+    out_.deletes = word != "never";
+    out_.purges = word == "all";
+    if (word == "never" || word == "tags" || word == "all") return;
+    wrong(value, fmt::format("has `delete: {}`; use `never` to delete nothing from the backend, `tags` to delete tags, "
+                             "or `all` to delete garbage-collected blobs too",
+                             value.scalar));
   }
 
   void read_tls(const Tree& tls) {
@@ -184,34 +208,21 @@ class Reader {
     if (tls.kind != Tree::Kind::kMap)
       wrong(tls, "has an invalid `tls`; expected a map of the file paths `ca`, `cert` and `key`");
   }
-  void check_plaintext_password() {
-    const auto* const redis = std::get_if<RedisBackend>(&out_.settings);
-    if (redis == nullptr || redis->tls || (redis->password.text.empty() && redis->password_file.empty())) return;
-    const auto is_local = [](const std::string& address) { return is_loopback(address.substr(0, address.rfind(':'))); };
-    if (!std::ranges::all_of(addresses_of(*redis), is_local))
-      out_.ignored.push_back(
-          fmt::format("{}: the Redis password is sent in plaintext; set `tls: true` beside it", entry_.where()));
-  }
   void check_tls() {
-    if (out_.tls == Backend::Tls()) return check_plaintext_password();
+    if (out_.tls == Backend::Tls()) return;
     if (!out_.tls.key.empty() && out_.tls.cert.empty()) wrong(entry_, "sets tls.key without tls.cert");
     const auto* const registry = std::get_if<RegistryBackend>(&out_.settings);
     if (registry != nullptr && !registry->certificate.empty() && !out_.tls.cert.empty())
       wrong(entry_, "sets a certificate in both `tls` and `security.tls.client`; remove one");
-    if (out_.type == "testfs")
-      out_.ignored.push_back(
-          fmt::format("{}: tls is ignored because the {} backend does not use TLS", entry_.where(), out_.type));
+    if (out_.type == "testfs") wrong(entry_, "sets `tls`, but the testfs backend does not use TLS; remove it");
   }
 
-  /// Uber Kraken's files may have any value, so a wrong one is no error. To it, 0 means the default.
+  /// Uber Kraken has no upper limit, and to it 0 means the default.
   void read_download_concurrency(const Tree& value) {
     const auto count = parse_integer(value.scalar);
-    if (!count || *count > kConcurrencyMax) {
-      out_.ignored.push_back(fmt::format("{}: download_concurrency is ignored; use a number from 1 to {}",
-                                         value.where(), kConcurrencyMax));
-    } else if (*count > 0) {
-      out_.download_concurrency = static_cast<std::uint32_t>(*count);
-    }
+    if (!count) return wrong(value, "has an invalid download_concurrency: " + count.error().detail);
+    if (*count > 0)
+      out_.download_concurrency = static_cast<std::uint32_t>(std::min<std::uint64_t>(*count, kConcurrencyMax));
   }
 
   void read_concurrency(const Tree& value) {
@@ -233,6 +244,7 @@ class Reader {
 
   void read_bandwidth(const Tree& bandwidth) {
     bool is_on = true;
+    if (!is_section(bandwidth)) wrong(bandwidth, "needs a map for `bandwidth`, such as {egress_bits_per_sec: 1Gbit}");
     for (const auto& [key, value] : bandwidth.map) {
       Result<> done;
       if (key == "enable" || key == "enabled") {  // Uber Kraken's manual has both
@@ -256,7 +268,7 @@ class Reader {
     if (!is_on) out_.bandwidth = {};
   }
   static Result<> read_bits(const Tree& tree, std::uint64_t& bits) {
-    KR_TRY(bits, parse_integer(tree.scalar));
+    KR_TRY(bits, parse_bits(tree.scalar));
     return {};
   }
 
@@ -298,8 +310,6 @@ class Reader {
     auto read = settings<Settings>(tree, name_path);
     BackendCheck checked = check(read, out_.type);
     for (const std::string& what : checked.wrong) wrong(tree, what);
-    for (const std::string& what : checked.ignored)
-      out_.ignored.push_back(fmt::format("{}: backend entry {}", tree.where(), what));
     if (out_.name.empty()) out_.name = std::move(checked.name);
     if constexpr (std::is_same_v<Settings, ShadowBackend>)
       for (const Backend& side : read.sides) std::ranges::copy(side.ignored, std::back_inserter(out_.ignored));
@@ -312,6 +322,7 @@ class Reader {
   template <class Settings>
   Settings settings(const Tree& tree, const Tree* name_path) {
     Settings out;
+    if (!is_section(tree)) wrong(tree, fmt::format("needs a map of settings below {}", out_.type));
     take("", tree, out);
     if constexpr (requires { out.name_path; }) {
       if (name_path != nullptr) out.name_path = name_path->scalar;
@@ -331,9 +342,8 @@ class Reader {
         read_download_concurrency(value);
         continue;
       }
-      if (std::ranges::find(kKeysLater, path) != kKeysLater.end()) {
-        out_.ignored.push_back(
-            fmt::format("{}: {} of the {} backend is not supported and is ignored", value.where(), path, out_.type));
+      if (path == "plaintext") {  // beside the password
+        read_key(path, value, out_.plaintext);
         continue;
       }
       if (std::ranges::find(kKeysWithoutMeaning, path) != kKeysWithoutMeaning.end()) {
@@ -345,8 +355,7 @@ class Reader {
       fields(out, [&](std::string_view field, auto& member) {
         if (field != path) return;
         is_known = true;
-        auto done = read(from, member);
-        if (!done) wrong(from, fmt::format("has an invalid {}: {}", field, done.error().detail));
+        read_key(field, from, member);
       });
       if (!is_known && value.kind == Tree::Kind::kMap) {
         take(path + ".", value, out);
@@ -358,12 +367,12 @@ class Reader {
 
   const Tree& entry_;
   Backend out_;
+  std::vector<std::string> errors_;
 };
 
 Result<> read(const Tree& tree, Backend& side) {
-  side = Reader(tree).read_side();
-  if (side.wrong.empty()) return {};
-  return fail(Code::kInvalidArgument, "{}", fmt::join(side.wrong, "; "));
+  KR_TRY(side, Reader(tree).read_side());
+  return {};
 }
 
 Tree written(const Backend& backend) {
@@ -375,7 +384,18 @@ Tree written(const Backend& backend) {
       fields(of_type, [&](std::string_view key, const auto& member) { settings.at_path(key) = written(member); });
   };
   std::visit(print, backend.settings);
+  if (backend.plaintext) settings.at_path("plaintext") = written(true);
   return tree;
+}
+
+/// The first entry that matches a repository gets it. A registry is also reached by its host, as a mirror.
+bool is_unreachable(const Backend& entry, const std::vector<Backend>& earlier) {
+  const auto gets = [&](bool (Backend::*keeps)() const) {
+    return (entry.*keeps)() && std::ranges::none_of(earlier, [&](const Backend& other) {
+             return (other.*keeps)() && (other.names == ".*" || other.names == entry.names);
+           });
+  };
+  return !entry.type.starts_with("registry_") && !gets(&Backend::keeps_blobs) && !gets(&Backend::keeps_tags);
 }
 
 }  // namespace
@@ -401,12 +421,24 @@ bool Backend::keeps_tags() const {
   return !has_no_name_for_them && type != "redis_blob" && type != "http" && name_path() != "sharded_docker_blob";
 }
 
-std::vector<Backend> backends_of(const Tree& tree) {
+Result<std::vector<Backend>> backends_of(const Tree& tree) {
+  if (tree.kind != Tree::Kind::kList)
+    return fail(Code::kInvalidArgument, "must be a list; begin each entry with a dash");
   std::vector<Backend> out;
-  for (const Tree& entry : tree.list) out.push_back(Reader(entry).read_entry());
-  if (tree.kind == Tree::Kind::kScalar || tree.kind == Tree::Kind::kMap)
-    out.emplace_back().wrong.push_back(
-        fmt::format("{}: backends must be a list; begin each entry with a dash", tree.where()));
+  std::vector<std::string> errors;
+  for (const Tree& entry : tree.list) {
+    auto backend = Reader(entry).read_entry();
+    if (!backend) {
+      errors.push_back(backend.error().detail);
+    } else if (is_unreachable(*backend, out)) {
+      errors.push_back(fmt::format(
+          "{}: backend entry gets no repository, because an earlier entry matches them all; move it up, or remove it",
+          entry.where()));
+    } else {
+      out.push_back(*std::move(backend));
+    }
+  }
+  if (!errors.empty()) return fail(Code::kInvalidArgument, "is invalid at {}", fmt::join(errors, "; "));
   return out;
 }
 

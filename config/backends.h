@@ -1,6 +1,5 @@
 #pragma once
-// `backends`: services beside the cluster that keep some of its content too. An invalid entry never keeps a process
-// from starting. It counts as a backend that is down.
+// `backends`: services beside the cluster that keep some of its content too.
 //
 // A new type needs its settings in config/backends/, a row in the table of backends.cc, and a function in
 // storage/backend/factory.cc. Threads: plain values.
@@ -20,6 +19,7 @@
 #include "config/backends/shadow.h"
 #include "config/backends/sql.h"
 #include "config/backends/testfs.h"
+#include "src/base/error.h"
 
 namespace kraken::config {
 
@@ -50,8 +50,8 @@ struct Backend {
   bool deletes = true;               // YAML: delete: tags. A deleted tag is deleted there too; never: only hidden here
   bool purges = false;               // YAML: delete: all. So is a blob that was collected
   std::optional<bool> durable;       // whether what is there may be the only copy; none: as the type is
-  std::vector<std::string> ignored;  // sentences: what this version lacks
-  std::vector<std::string> wrong;    // sentences: what was surely meant otherwise
+  bool plaintext = false;            // its secrets may go to another host without TLS
+  std::vector<std::string> ignored;  // warnings about Uber Kraken's keys that have no effect
   friend bool operator==(const Backend&, const Backend&) = default;
 
   /// Of the settings; "" where they have none.
@@ -61,8 +61,8 @@ struct Backend {
   bool keeps_tags() const;
 };
 
-/// The list as it is written.
-std::vector<Backend> backends_of(const Tree& tree);
+/// kInvalidArgument names every error, with its file and line.
+Result<std::vector<Backend>> backends_of(const Tree& tree);
 Tree tree_of(const std::vector<Backend>& backends);
 
 }  // namespace kraken::config

@@ -39,8 +39,8 @@ Result<BackupLocation> backup_location_of(const Tree& tree) {
   Tree entries;
   entries.kind = Tree::Kind::kList;
   entries.list.emplace_back(tree).at_path("namespace") = Tree::text(".*");
-  Backend backend = backends_of(entries).front();
-  if (!backend.wrong.empty()) return fail(Code::kInvalidArgument, "is invalid: {}", backend.wrong.front());
+  KR_TRY(std::vector<Backend> backends, backends_of(entries));
+  Backend& backend = backends.front();
   if (backend.type != "s3" && backend.type != "gcs" && backend.type != "hdfs" && backend.type != "testfs")
     return fail(Code::kInvalidArgument, "has the backend type {}; use s3, gcs, hdfs or testfs", backend.type);
   return BackupLocation{.backend = std::move(backend)};
@@ -63,8 +63,11 @@ Result<> check_backup_location(const BackupLocation& location, const NodeConfig&
                     root);
     return {};
   }
-  if (!location.directory.starts_with('/') || location.directory.contains('\0'))
-    return fail(Code::kInvalidArgument, "\"{}\" is not an absolute path", location.directory);
+  if (!location.directory.starts_with('/') || location.directory.contains('\0')) {
+    const bool may_have_password = location.directory.contains('@');
+    return fail(Code::kInvalidArgument, "\"{}\" is not an absolute path",
+                may_have_password ? "***" : location.directory);
+  }
   for (const std::string& data : {node.blobs.path, node.metadata.path, node.uploads_path()})
     if ((location.directory + "/").starts_with(normal_directory(data) + "/"))
       return fail(Code::kInvalidArgument, "{} is inside the node's data directory {}", location.directory, data);

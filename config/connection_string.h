@@ -31,6 +31,7 @@ struct MysqlServer {
   std::string database = {};
   Tls tls = Tls::kIfOffered;
   bool clear_password = false;  // allowCleartextPasswords: the server may ask for the password itself
+  bool plaintext = false;       // the entry's: it may also do so without verified TLS
   // Of silence; 0: as the backend has it.
   Duration timeout{};  // until there is a connection
   Duration read_timeout{};

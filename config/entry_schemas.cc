@@ -32,6 +32,7 @@ json remote() {
   return object("address", {{"type", {{"enum", {"kraken", "registry", "stock"}}}},
                             {"match", texts()},
                             {"deletes", typed("boolean")},
+                            {"plaintext", typed("boolean")},
                             {"allow_redirect", texts()},
                             {"security", security}});
 }
@@ -48,6 +49,7 @@ json backend() {
   json entry = object("namespace name", {{"backend", by_type},
                                          {"durable", flag},
                                          {"must_ready", flag},
+                                         {"plaintext", flag},
                                          {"delete", {{"enum", {"tags", "all", "never"}}}},
                                          {"tls", object("ca cert key")},
                                          {"concurrency", typed("integer")},
@@ -88,6 +90,7 @@ std::optional<json> entry_schema(std::string_view path, Kind kind) {
                                        {"threshold", typed("integer")},
                                        {"backoff", amount()},
                                        {"pulls", typed("boolean")},
+                                       {"plaintext", typed("boolean")},
                                        {"tls", object("ca cert key")},
                                        {"repositories", texts()},
                                        {"ignore", object("", {{"mediatypes", texts()}, {"actions", texts()}})}}));

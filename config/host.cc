@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <array>
 
+#include "config/text.h"
 #include "src/base/error.h"
 
 namespace kraken::config {
@@ -36,10 +37,8 @@ std::string host_with_port(std::string_view host, std::uint16_t port) {
 }
 
 std::string plain_host(std::string_view host) {
-  std::string out(without_brackets(host));
+  std::string out = lower_case(without_brackets(host));
   if (std::string address = address_text(out); !address.empty()) return address;
-  std::ranges::transform(out, out.begin(),
-                         [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; });
   if (out.size() > 1 && out.ends_with('.')) out.pop_back();
   return out;
 }
@@ -55,6 +54,12 @@ bool is_loopback(std::string_view host) {
   const std::string plain = plain_host(host);
   return plain == "localhost" || plain == "::1" ||
          (plain.starts_with("127.") && plain.find_first_not_of("0123456789.") == std::string::npos);
+}
+
+std::string wrong_host(const std::string& host) {
+  const bool has_port = host.contains(':') && !is_address(host.substr(0, host.find('%')));
+  if (host.find_first_of("/ []") == std::string::npos && !has_port) return {};
+  return fmt::format("is \"{}\"; use a host name or IP address without scheme and port", host);
 }
 
 Likeness likeness(std::string_view one, std::string_view other) {

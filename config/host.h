@@ -22,6 +22,9 @@ bool is_every_address(std::string_view host);
 /// Whether `host` names only this machine: localhost, 127.0.0.0/8 or ::1.
 bool is_loopback(std::string_view host);
 
+/// Why `host` is no name or address alone, to follow a key's name in a sentence; empty if it is one.
+std::string wrong_host(const std::string& host);
+
 enum class Likeness {
   kNone,
   kShort,  // one is the other's first word: "node1" and "node1.example.com"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "config/host.h"
+#include "config/address.h"
 #include "config/tree.h"
 #include "config/values.h"
 
@@ -149,10 +149,7 @@ Tree tree_of(const std::vector<Issuer>& issuers) {
 }
 
 bool is_secure_url(std::string_view url) {
-  constexpr std::string_view kPlain = "http://";
-  if (!url.starts_with(kPlain)) return url.starts_with("https://");
-  url.remove_prefix(kPlain.size());
-  return is_loopback(url.substr(0, url.find_first_of(":/")));
+  return (url.starts_with("https://") || url.starts_with("http://")) && !is_plaintext(url, false);
 }
 
 bool Issuer::admits_strangers() const {
@@ -161,18 +158,6 @@ bool Issuer::admits_strangers() const {
   if (name.starts_with(kScheme)) name.remove_prefix(kScheme.size());
   if (name.ends_with('/')) name.remove_suffix(1);
   return claims.empty() && std::ranges::find(kSharedIssuers, name) != kSharedIssuers.end();
-}
-
-std::vector<std::string> issuer_warnings(const std::vector<Issuer>& issuers) {
-  std::vector<std::string> warnings;
-  for (const Issuer& issuer : issuers) {
-    if (!issuer.claims.empty()) continue;
-    warnings.push_back(
-        fmt::format("access.issuers: {} has no required claims, so {}; set `claims` to restrict it", issuer.issuer,
-                    issuer.admits_strangers() ? "its subjects, who may be any of its customers, are not in group:users"
-                                              : "everyone who can get one of its tokens is in group:users"));
-  }
-  return warnings;
 }
 
 }  // namespace kraken::config

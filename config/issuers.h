@@ -13,9 +13,6 @@ inline constexpr std::chrono::days kLoginLifetimeMax{30};
 Result<std::vector<Issuer>> issuers_of(const Tree& tree);
 Tree tree_of(const std::vector<Issuer>& issuers);
 
-/// One message for each issuer without required claims.
-std::vector<std::string> issuer_warnings(const std::vector<Issuer>& issuers);
-
 /// Whether nobody can alter a response from this URL in transit: HTTPS, or HTTP on loopback.
 bool is_secure_url(std::string_view url);
 

@@ -5,14 +5,15 @@
 #include <bit>
 #include <charconv>
 #include <cstdlib>
+#include <map>
 #include <set>
 #include <type_traits>
 
-#include "config/doubts.h"
+#include "config/exposure.h"
 #include "config/host_list.h"
 #include "config/options.h"
-#include "config/pitfalls.h"
 #include "config/registry_name.h"
+#include "config/scalars.h"
 #include "config/stock.h"
 #include "config/values.h"
 #include "src/core/repository_pattern.h"
@@ -44,17 +45,15 @@ class Setter {
   }
   std::vector<std::string> problems_;
   std::vector<std::string> warnings_;
-  std::vector<std::string> doubts_;
 
  private:
   void visit(const std::string& path, const std::string& key, const std::string& prefix, const Tree& value) {
     for (const Option<C>& option : options_) {
       if (option.path != path) continue;
       if (value.kind == Tree::Kind::kNull) return;  // an empty value leaves the default
-      find_doubts(path, option.kind, value, doubts_);
-      if (const std::string months = doubt_of_months(value.scalar); option.kind == Kind::kDuration && !months.empty())
-        warnings_.push_back(fmt::format("{}: {}: {}", value.where(), key, months));
-      if (auto set = option.set(config_, value); !set) {
+      if (const auto errors = scalar_errors(path, value); !errors.empty()) {
+        problems_.insert(problems_.end(), errors.begin(), errors.end());
+      } else if (auto set = option.set(config_, value); !set) {
         problems_.push_back(fmt::format("{}: {} {}", value.where(), path, set.error().detail));
       }
       return;
@@ -135,71 +134,91 @@ Result<> check_again(const std::filesystem::path& file) {
   return {};
 }
 
-/// What is to be said of them has its place already.
-void tell_backends(const NodeConfig& config, std::vector<std::string>& warnings, std::vector<std::string>& doubts) {
-  for (const auto* list : {&config.backends, &config.origin.backends, &config.build_index.backends}) {
-    for (const Backend& backend : *list) {
-      warnings.insert(warnings.end(), backend.ignored.begin(), backend.ignored.end());
-      doubts.insert(doubts.end(), backend.wrong.begin(), backend.wrong.end());
-    }
-  }
-}
-void tell_remotes(const NodeConfig& config, std::vector<std::string>& doubts) {
-  for (const auto* list : {&config.remotes, &config.build_index.remotes})
-    for (const Remote& remote : *list) doubts.insert(doubts.end(), remote.wrong.begin(), remote.wrong.end());
-}
-void tell_bandwidth(const Scheduler& scheduler, std::vector<std::string>& warnings) {
+/// Uber Kraken's keys that have no effect because of other settings.
+void add_warnings(const Scheduler& scheduler, std::vector<std::string>& warnings) {
   const auto& [enable, egress, ingress, torrent_egress, torrent_ingress] = scheduler.conn.bandwidth;
   if (enable && egress == 0 && ingress == 0 && torrent_egress == 0 && torrent_ingress == 0)
     warnings.emplace_back("scheduler.conn.bandwidth.enable has no effect without egress_bits_per_sec or ingress_bits_per_sec; Uber Kraken's default limits do not apply");
 }
-const Scheduler& scheduler_of(const NodeConfig& config) { return config.origin.scheduler; }
-const Scheduler& scheduler_of(const AgentConfig& config) { return config.scheduler; }
-void tell_remotes(const AgentConfig&, std::vector<std::string>&) {}
-void tell_backends(const AgentConfig&, std::vector<std::string>&, std::vector<std::string>&) {}
+void add_warnings(const AgentConfig& config, std::vector<std::string>& warnings) { add_warnings(config.scheduler, warnings); }
+void add_warnings(const NodeConfig& config, std::vector<std::string>& warnings) {
+  add_warnings(config.origin.scheduler, warnings);
+  bool has_backends = false;
+  for (const auto* list : {&config.backends, &config.origin.backends, &config.build_index.backends}) {
+    has_backends = has_backends || !list->empty();
+    for (const Backend& backend : *list) warnings.insert(warnings.end(), backend.ignored.begin(), backend.ignored.end());
+  }
+  if (config.build_index.write_through && !has_backends) warnings.emplace_back("write_through has no effect without backends");
+  if (!config.hashstate.empty() && !config.cluster.members.empty()) warnings.emplace_back("cluster.static is ignored because hashstate is set");
+}
+
+template <class C>
+Tree tree_of_overrides(const LoadOptions& options, const std::vector<Option<C>>& table) {
+  Tree tree;
+  for (const auto& [path, text] : options.overrides) {
+    Tree value = Tree::text(text);
+    value.file = "command line";
+    Tree& at = tree.at_path(path);
+    const auto option = std::ranges::find(table, path, &Option<C>::path);
+    if (option == table.end() || (option->kind != Kind::kList && option->kind != Kind::kFiles)) {
+      at = std::move(value);
+      continue;
+    }
+    at.kind = Tree::Kind::kList;
+    at.file = value.file;
+    at.list.push_back(std::move(value));
+  }
+  return tree;
+}
+
+/// Sets what it can. Only errors in the sections that say where the process listens, and with which certificates, are kept.
+template <class C>
+std::vector<std::string> set_addresses(const Tree& tree, const std::vector<Option<C>>& table, C& config) {
+  constexpr std::array<std::string_view, 7> kSections{"admin", "agent", "cluster", "hashstate", "node", "node_ports", "tls"};
+  std::vector<std::string> problems;
+  for (const auto& section : tree.map) {
+    Tree one;
+    one.map.push_back(section);
+    Setter<C> setter(table, config);
+    setter.walk("", one);
+    if (std::ranges::find(kSections, section.first) != kSections.end()) problems.insert(problems.end(), setter.problems_.begin(), setter.problems_.end());
+  }
+  return problems;
+}
 
 template <class C>
 Result<Loaded<C>> load(const LoadOptions& options, const std::vector<Option<C>>& table) {
+  constexpr bool kIsNode = std::is_same_v<C, NodeConfig>;
   const Environment environment = options.environment ? options.environment : Environment(process_environment);
   if (options.again) {
     KR_CHECK(check_again(options.file));
     if (options.secrets) KR_CHECK(check_again(*options.secrets));
   }
-  Loaded<C> loaded;
-  KR_TRY(Tree tree, read_tree(options.file, environment, loaded.doubts));
+  const Reading reading = options.only_addresses ? Reading::kLenient : Reading::kStrict;
+  KR_TRY(Tree tree, read_tree(options.file, environment, reading));
   if (options.secrets) {
-    KR_TRY(Tree secrets, read_tree(*options.secrets, environment, loaded.doubts));
+    KR_TRY(Tree secrets, read_tree(*options.secrets, environment, reading));
     overlay(tree, std::move(secrets));
   }
+  Loaded<C> loaded;
   loaded.is_empty = tree.map.empty();
-  for (const auto& [path, text] : options.overrides) {
-    KR_TRY(Tree value, parse_tree(text, "command line", environment, loaded.doubts));
-    value.line = 0;
-    Tree wrapped;
-    wrapped.at_path(path) = std::move(value);
-    overlay(tree, std::move(wrapped));
-  }
-  take_stock_names(tree, std::is_same_v<C, NodeConfig> ? Role::kNode : Role::kAgent);
+  overlay(tree, tree_of_overrides(options, table));
+  take_stock_names(tree, kIsNode ? Role::kNode : Role::kAgent);
   Setter<C> setter(table, loaded.config);
-  setter.walk("", tree);
-  const auto add = [](std::vector<std::string>& to, const std::vector<std::string>& more) { to.insert(to.end(), more.begin(), more.end()); };
-  add(loaded.doubts, setter.doubts_);
-  if (!setter.problems_.empty()) {
-    add(loaded.doubts, setter.problems_);
-    return fail(Code::kInvalidArgument, "{}", fmt::join(loaded.doubts, "\n"));
+  if (options.only_addresses) {
+    setter.problems_ = set_addresses(tree, table, loaded.config);
+  } else {
+    setter.walk("", tree);
   }
+  if (!setter.problems_.empty()) return fail(Code::kInvalidArgument, "{}", fmt::join(setter.problems_, "\n"));
   drop_brackets(loaded.config);
-  for (const std::string& found : doubts(loaded.config)) loaded.doubts.push_back(fmt::format("{}: {}", options.file.string(), found));
-  tell_backends(loaded.config, setter.warnings_, loaded.doubts);
-  tell_remotes(loaded.config, loaded.doubts);
-  tell_bandwidth(scheduler_of(loaded.config), setter.warnings_);
-  if (auto ok = check(loaded.config); !ok) {
-    // What is in doubt is the cause, and mended first.
-    if (!loaded.doubts.empty()) return fail(Code::kInvalidArgument, "{}", fmt::join(loaded.doubts, "\n"));
-    return std::unexpected(std::move(ok).error().within(options.file.string()));
-  }
-  if constexpr (std::is_same_v<C, NodeConfig>) add(setter.warnings_, find_pitfalls(tree, loaded.config));
+  Result<> valid;
+  if constexpr (kIsNode) valid = settle_exposure(loaded.config, tree, environment);
+  if (options.only_addresses) return loaded;
+  if (valid) valid = check(loaded.config);
+  if (!valid) return std::unexpected(std::move(valid).error().within(options.file.string()));
   loaded.warnings = std::move(setter.warnings_);
+  add_warnings(loaded.config, loaded.warnings);
   return loaded;
 }
 
@@ -220,11 +239,6 @@ Result<> check_host(const std::string& key, const std::string& host) {
   return {};
 }
 
-Result<> check_encryption(const std::string& encryption, const Tls& tls) {
-  if (encryption != "on" || tls.has_certificate()) return {};
-  return fail(Code::kInvalidArgument, "p2p.encryption needs tls.dir, because peers authenticate with certificates; see docs/guides/tls.md");
-}
-
 Result<> check_networks(std::string_view key, const std::vector<std::string>& networks) {
   for (const std::string& network : networks)
     if (!is_address(network.substr(0, network.find('/'))) || !HostList::parse({network}))
@@ -232,42 +246,9 @@ Result<> check_networks(std::string_view key, const std::vector<std::string>& ne
   return {};
 }
 
-Result<> check_tls(const Tls& tls) {
-  if (tls.server.cert.path.empty() && !tls.server.key.path.empty())
-    return fail(Code::kInvalidArgument, "tls.server.key is set without a certificate; set tls.server.cert");
-  return {};
-}
-
-/// A node is known by its certificate: where some come without, anybody could say that he is one.
-Result<> check_access(const Access& access, const Tls& tls) {
-  if (!access.is_on()) return {};
-  const bool has_groups = std::ranges::any_of(access.issuers, [](const Issuer& issuer) { return !issuer.groups.empty(); });
-  for (const AccessRule& rule : access.rules)
-    for (const std::string& to : rule.to)
-      if (to.starts_with("group:") && to != "group:users" && to != "group:agents" && !has_groups)
-        return fail(Code::kInvalidArgument, "access.rules: \"{}\" cannot match any user; set the `groups` claim in an entry of access.issuers", to);
-  if (!tls.has_certificate())
-    return fail(Code::kInvalidArgument, "access needs tls.dir, because nodes use their certificates to authenticate each other and sign "
-                                        "tokens; run `kraken cert issue node` (docs/guides/tls.md)");
-  if (tls.server.disabled || tls.client.disabled)
-    return fail(Code::kInvalidArgument, "access cannot be combined with tls.{}.disabled, which would expose passwords and let any host "
-                                        "impersonate a node; enable TLS",
-                tls.server.disabled ? "server" : "client");
-  return {};
-}
-
-Result<> check_bind(const std::string& key, const std::string& host, const Tls& tls) {
-  KR_CHECK(check_tls(tls));
+Result<> check_bind(const std::string& key, const std::string& host) {
   if (host.empty()) return fail(Code::kInvalidArgument, "{} is empty; set the address to bind, for example 127.0.0.1", key);
-  KR_CHECK(check_host(key, host));
-  if (!is_loopback(host) && !tls.server.disabled && !tls.has_certificate()) {
-    const std::string_view role = std::string_view(key).substr(0, key.find('.'));
-    return fail(Code::kInvalidArgument,
-                "{} is {}, which is reachable from other hosts, but no TLS certificate is configured. Create one with `kraken cert issue {} "
-                "--label LABEL --host {}` and set tls.dir (docs/guides/tls.md), set tls.server.disabled: true on a trusted network, or bind 127.0.0.1",
-                key, host, role, host);
-  }
-  return {};
+  return check_host(key, host);
 }
 
 Result<> check_ports(const std::vector<std::pair<std::string_view, std::uint16_t>>& ports) {
@@ -283,6 +264,13 @@ Result<> check_ports(const std::vector<std::pair<std::string_view, std::uint16_t
 }
 
 Result<> check_hashstate(const std::vector<HashstateEntry>& hashstate) {
+  std::map<std::string, const HashstateEntry*> by_host;
+  for (const HashstateEntry& one : hashstate) {
+    KR_CHECK(check_host(fmt::format("the host of {} in the hashstate", one.label), one.host));
+    if (const auto [first, is_new] = by_host.emplace(plain_host(one.host), &one); !is_new)
+      return fail(Code::kInvalidArgument, "hashstate lists the same host twice, {} as {} and {} as {}; each node needs its own host",
+                  first->second->host, first->second->label, one.host, one.label);
+  }
   for (std::size_t i = 0; i < hashstate.size(); ++i) {
     for (std::size_t j = 0; j < i; ++j) {
       if (hashstate[i].label == hashstate[j].label) {
@@ -334,11 +322,15 @@ std::string AgentConfig::cache_dir() const {
 }
 
 Result<> check(const NodeConfig& config) {
-  KR_CHECK(check_bind("node.host", config.node.host, config.tls));
-  KR_CHECK(check_encryption(config.p2p.encryption, config.tls));
-  KR_CHECK(check_access(config.access, config.tls));
+  KR_CHECK(check_bind("node.host", config.node.host));
+  KR_CHECK(check_exposure(config));
   KR_CHECK(check_networks("http.trusted_proxies", config.http.trusted_proxies));
   KR_CHECK(check_hashstate(config.hashstate));
+  if (config.hashstate.empty() && config.cluster.members.empty() && (config.cluster.hosts.size() > 1 || !config.cluster.dns.empty()))
+    return fail(Code::kInvalidArgument, "cluster.hosts and cluster.dns do not form a cluster, so this node would run alone; list the nodes in hashstate");
+  for (const Remote& remote : config.build_index.remotes)
+    if (std::ranges::count(config.remotes, remote.name, &Remote::name) > 0)
+      return fail(Code::kInvalidArgument, "remotes and build_index.remotes both have {}; keep one", remote.name);
   KR_CHECK(check_backup(config));
   KR_CHECK(check_ports({{"proxy.port", config.proxy.port},
                         {"proxy.balanced_port", config.proxy.balanced_port},
@@ -388,8 +380,8 @@ Result<> check(const NodeConfig& config) {
 }
 
 Result<> check(const AgentConfig& config) {
-  KR_CHECK(check_bind("agent.host", config.agent.host, config.tls));
-  KR_CHECK(check_encryption(config.p2p.encryption, config.tls));
+  KR_CHECK(check_bind("agent.host", config.agent.host));
+  KR_CHECK(check_exposure(config));
   KR_CHECK(check_networks("http.trusted_proxies", config.http.trusted_proxies));
   KR_CHECK(check_networks("agent.trusted_networks", config.agent.trusted_networks));
   KR_CHECK(check_host("agent.peer_host", config.agent.peer_host));

@@ -1,8 +1,8 @@
 #pragma once
 // From YAML to a checked configuration. One file a process; `extends: other.yaml` (relative to the file that says it,
 // cycles refused) puts another underneath; maps merge, lists and scalars replace; a secrets file goes on top, then the
-// `overrides` of the command line. In any scalar ${NAME} is the environment's NAME (an error if it is unset) and
-// ${NAME:-text} has a default; $${ is a literal ${.
+// `overrides` of the command line. In any scalar ${NAME} is the environment's NAME (an error if it is unset or empty) and
+// ${NAME:-text} has a default; $${ is a literal ${. A setting is either understood or an error.
 // Errors: kInvalidArgument, one sentence that names the key's path, file and line, and what to do; kNotFound for a file.
 // Threads: any; may block (reads files).
 
@@ -22,16 +22,16 @@ namespace kraken::config {
 struct LoadOptions {
   std::filesystem::path file;
   std::optional<std::filesystem::path> secrets;
-  std::vector<std::pair<std::string, std::string>> overrides;  // key path -> YAML text, e.g. {"node.host", "127.0.0.2"}
+  std::vector<std::pair<std::string, std::string>> overrides;  // key path -> literal text; for a list, each is one item
   std::function<std::optional<std::string>(const std::string&)> environment;  // empty: the process's own
   bool again = false;  // for a running process: what cannot be read twice, or is empty while it is written, is refused
+  bool only_addresses = false;  // for a client that wants to reach this host's process: errors in other settings are passed over
 };
 
 template <class C>
 struct Loaded {
   C config;
-  std::vector<std::string> warnings;  // stock keys that mean nothing here, each with its file and line
-  std::vector<std::string> doubts;    // what was taken as it is written, and surely meant otherwise (config/doubts.h)
+  std::vector<std::string> warnings;  // Uber Kraken's keys that have no effect here
   bool is_empty = false;              // no file says anything
 };
 

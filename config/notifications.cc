@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "config/address.h"
+#include "config/plaintext.h"
 #include "config/tree.h"
 #include "config/values.h"
 #include "src/core/repository_pattern.h"
@@ -11,6 +13,8 @@ namespace kraken::config {
 namespace {
 
 constexpr std::size_t kEndpointsMax = 16;
+constexpr std::uint64_t kThresholdMax = 1000;
+constexpr std::array<std::string_view, 4> kEventActions{"push", "pull", "mount", "delete"};
 
 Result<std::vector<std::string>> words_of(const Tree& tree) {
   if (tree.kind != Tree::Kind::kList) return fail(Code::kInvalidArgument, "must be a list");
@@ -43,6 +47,10 @@ Result<> read_ignored(const Tree& tree, NotifiedEndpoint& out) {
       return fail(Code::kInvalidArgument, "has the unknown key \"{}\"; valid keys are mediatypes and actions", key);
     KR_TRY((key == "actions" ? out.ignored_actions : out.ignored_media_types), words_of(value));
   }
+  for (const std::string& action : out.ignored_actions)
+    if (std::ranges::find(kEventActions, action) == kEventActions.end())
+      return fail(Code::kInvalidArgument, "has the unknown action \"{}\"; use {}", action,
+                  fmt::join(kEventActions, ", "));
   return {};
 }
 
@@ -64,6 +72,7 @@ Result<> read(const std::string& key, const Tree& value, NotifiedEndpoint& out) 
   } else if (key == "url") {
     if (!value.scalar.starts_with("http://") && !value.scalar.starts_with("https://"))
       return fail(Code::kInvalidArgument, "must start with http:// or https://");
+    KR_CHECK(check_web_address(value.scalar));
     out.url = value.scalar;
   } else if (key == "headers") {
     KR_TRY(out.headers, headers_of(value));
@@ -71,11 +80,14 @@ Result<> read(const std::string& key, const Tree& value, NotifiedEndpoint& out) 
     KR_TRY(out.timeout, parse_duration(value.scalar));
   } else if (key == "threshold") {
     KR_TRY(const std::uint64_t threshold, parse_integer(value.scalar));
-    out.threshold = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(threshold, 1, 1000));
+    if (threshold > kThresholdMax) return fail(Code::kInvalidArgument, "must be at most {}", kThresholdMax);
+    out.threshold = static_cast<std::uint32_t>(std::max<std::uint64_t>(threshold, 1));
   } else if (key == "backoff") {
     KR_TRY(out.backoff, parse_duration(value.scalar));
   } else if (key == "pulls") {
     KR_TRY(out.pulls, parse_boolean(value.scalar));
+  } else if (key == "plaintext") {
+    KR_TRY(out.plaintext, parse_boolean(value.scalar));
   } else if (key == "tls") {
     return read_tls(value, out.tls);
   } else if (key == "ignore") {
@@ -86,10 +98,10 @@ Result<> read(const std::string& key, const Tree& value, NotifiedEndpoint& out) 
       if (const auto parsed = RepositoryPattern::parse(pattern); !parsed) return std::unexpected(parsed.error());
     }
   } else {
-    return fail(
-        Code::kInvalidArgument,
-        "is an unknown key; valid keys are name, url, headers, tls, timeout, threshold, backoff, pulls, ignore and "
-        "repositories");
+    return fail(Code::kInvalidArgument,
+                "is an unknown key; valid keys are name, url, headers, tls, plaintext, timeout, threshold, backoff, "
+                "pulls, ignore and "
+                "repositories");
   }
   return {};
 }
@@ -103,7 +115,8 @@ Result<NotifiedEndpoint> endpoint_of(const Tree& tree) {
   }
   if (out.name.empty() || out.url.empty()) return fail(Code::kInvalidArgument, "needs a name and a url");
   if (out.timeout < std::chrono::milliseconds(1) || out.backoff < std::chrono::milliseconds(1))
-    return fail(Code::kInvalidArgument, "has a duration below 1ms; add a unit, as in 5s");
+    return fail(Code::kInvalidArgument, "has a duration below 1ms; use one such as 5s");
+  KR_CHECK(check_plaintext(out));
   return out;
 }
 
@@ -142,6 +155,7 @@ Tree tree_of(const std::vector<NotifiedEndpoint>& endpoints) {
     if (!one.tls.ca.empty()) entry.at_path("tls.ca") = Tree::text(one.tls.ca);
     if (!one.tls.cert.empty()) entry.at_path("tls.cert") = Tree::text(one.tls.cert);
     if (!one.tls.key.empty()) entry.at_path("tls.key") = Tree::text(one.tls.key);
+    if (one.plaintext) entry.at_path("plaintext") = Tree::text("true");
     if (one.pulls) entry.at_path("pulls") = Tree::text("true");
     if (!one.repositories.empty()) entry.at_path("repositories") = Tree::texts(one.repositories);
     if (!one.ignored_media_types.empty()) entry.at_path("ignore.mediatypes") = Tree::texts(one.ignored_media_types);

@@ -26,6 +26,7 @@ struct NotifiedEndpoint {
   std::vector<std::string> ignored_media_types;  // YAML: ignore.mediatypes
   std::vector<std::string> ignored_actions;      // YAML: ignore.actions. push, pull, mount, delete
   OutboundTls tls = {};
+  bool plaintext = false;  // its headers may go to another host without TLS
   friend bool operator==(const NotifiedEndpoint&, const NotifiedEndpoint&) = default;
 };
 

@@ -155,7 +155,7 @@ Said choice(std::vector<std::string> choices, std::string_view meaning, std::str
   return {Kind::kChoice, meaning, when, 0, kAny, std::move(choices)};
 }
 Said peer_encryption() {
-  return choice({"auto", "on", "off"}, "Mutual [TLS](../guides/tls.md) for peer-to-peer transfers. `auto` is on wherever authentication is on.",
+  return choice({"auto", "on", "off"}, "Mutual [TLS](../guides/tls.md#peer-to-peer-encryption) for peer-to-peer transfers. On a node, `auto` requires it if authentication is on; on an agent, it follows the nodes.",
                 "the swarm includes Uber Kraken agents, or the network is trusted and CPU time is scarce; use `off` on all hosts");
 }
 /// Of those alone whose value src/node, src/agent and tools change in a running process.
@@ -200,9 +200,9 @@ Result<> set_value(const Said& said, T& out, const Tree& tree) {
   } else if constexpr (std::is_same_v<T, std::map<std::uint64_t, std::uint64_t>>) {
     return set_piece_lengths(out, tree);
   } else if constexpr (std::is_same_v<T, std::vector<Backend>>) {
-    out = backends_of(tree);
+    KR_TRY(out, backends_of(tree));
   } else if constexpr (std::is_same_v<T, std::vector<Remote>>) {
-    out = remotes_of(tree);
+    KR_TRY(out, remotes_of(tree));
   } else if constexpr (std::is_same_v<T, std::vector<AccessRule>>) {
     KR_TRY(out, access_rules_of(tree));
   } else if constexpr (std::is_same_v<T, std::vector<Issuer>>) {
@@ -371,7 +371,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(cluster.dns, text("DNS name that resolves to the nodes. Alternative to `cluster.hosts`."));
   table.add("cluster.static", [](auto& c) -> auto& { return c.cluster.members; },
             list("Cluster membership in Uber Kraken's format, used if `hashstate` is empty: each origin's host:port, which becomes its label, with weight 100."));
-  KR_OPTION(cluster.token, {Kind::kSecret, "Secret that all nodes share, from `openssl rand -hex 24`. It founds a secured cluster: nodes without certificates prove it to each other, and get theirs. It also keeps two clusters from merging. Whoever has it can become a node, so never give it to agents."});
+  KR_OPTION(cluster.token, {Kind::kSecret, "Secret of at least 16 characters, the same on all nodes, that founds a secured cluster. Without `tls.dir`, nodes prove it to each other to get the cluster's generated CA and its key, so never give it to agents. Otherwise it only keeps two clusters from merging."});
   KR_OPTION(hashring.max_replica, number(1, 16, "Number of replicas of each blob, capped at the number of nodes.", "disk space is scarce; 2 uses a third less than 3 and survives the loss of one disk"));
   KR_OPTION(hashring.hash, choice({"murmur3", "sha256", "md5"}, "Hash function for weighted rendezvous hashing. Must match on all nodes and never change."));
   KR_OPTION(metainfogen.piece_lengths, {Kind::kPieceLengths, "Piece length by minimum blob size. Must match on all nodes, or swarms split. Existing blobs keep their piece length.", "Uber Kraken agents in the swarm use a different table"});
@@ -437,12 +437,12 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(repair.records_per_second, number(1, 10'000'000, "Limit on blob records that repair scans per second."));
   KR_OPTION(repair.interval, time(kSecond, kAny, "Interval between periodic repair scans; at least 100 times as long as a scan takes, while all is well. A ring change, a lost disk or `kraken repair` starts a scan immediately."));
   add_process(table);
-  KR_OPTION(access.open, boolean("Let every host that reaches the node read, write and administer without a login. Must match on all nodes.", "the [network is trusted](../start/without-tls.md), or the swarm includes Uber Kraken agents"));
-  KR_OPTION(access.enabled, boolean("Require [authentication](../guides/authentication.md). Implied by `access.htpasswd`, `access.rules` and `access.issuers`. Users and permissions from `kraken user` and `kraken grant` apply in addition to those settings."));
+  KR_OPTION(access.open, boolean("Let every host that reaches the node read, write and administer without a login. `KRAKEN_OPEN=true` in the environment does the same. Must match on all nodes.", "the [network is trusted](../start/without-tls.md), or the swarm includes Uber Kraken agents"));
+  KR_OPTION(access.enabled, boolean("Require [authentication](../guides/authentication.md), also on loopback. Implied by any other key of `access` except `open`, and by an address that other hosts can reach."));
   KR_OPTION(access.htpasswd, reloads(path("File of users and bcrypt password hashes, as written by `htpasswd -B`. Enables [authentication](../guides/authentication.md). Must match on all nodes.")));
   KR_OPTION(access.rules, reloads({Kind::kAccessRules, "[Authorization](../guides/authorization.md) rules, as `{repositories: [team-a/**], "
-                                                       "to: [user:alice], may: [pull, push]}`. Rules are additive. Without a rule or a "
-                                                       "grant, users may do nothing, and agents may pull. Must match on all nodes."}));
+                                                       "to: [user:alice], may: [pull, push]}`. Rules are additive, and nobody "
+                                                       "has a permission that no rule or grant gives. Must match on all nodes."}));
   KR_OPTION(access.issuers, reloads({Kind::kIssuers, "Trusted JWT issuers, as `{issuer, audience, claims}`; see [authentication](../guides/authentication.md). Must match on all nodes."}));
   KR_OPTION(access.audit.file, reloads(path("Audit log file. Every write, denied request and failed login is logged as a JSON line before the "
                                             "response is sent. If empty, there is no audit log.")));
@@ -479,7 +479,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(registry.sparse_indexes, list("Repository patterns, such as `mirror/**`, in which an image index may reference platforms that "
                                           "were never pushed. Those platforms return 404; other repositories reject such an index. `*` "
                                           "matches within one path component, `**` across several. Must match on all nodes.", "a mirror copies only some platforms of an image"));
-  KR_OPTION(registry.names, reloads(list("Names of this cluster in image references, as `HOST[:PORT]`. [Runtimes](../start/runtimes.md) pull them through their agent. Must match on all nodes.")));
+  KR_OPTION(registry.names, reloads(list("Names of this cluster in image references, as `HOST[:PORT]`. [Runtimes](../start/runtimes.md) pull them through their agent. Without a login, `Host` must be one of these, an address or a name of the host. Must match on all nodes.")));
   KR_OPTION(registry.mirrors, reloads(list("Registries to [cache](../guides/pull-through-cache.md) and to pull through the agents, as `[http://]HOST[:PORT]`. With `*`, runtimes try the agent for all registries, and get 404 for those that are no upstream. Must match on all nodes.")));
   KR_OPTION(registry.passthrough, boolean("Serve the private images of `registry.mirrors` to clients whose [pull secret](../guides/pull-through-cache.md#pass-pull-secrets-through) the registry accepts. Requires authentication. Must match on all nodes."));
   return table.take();
@@ -498,9 +498,9 @@ std::vector<Option<AgentConfig>> make_agent_options() {
   KR_OPTION(agent.tags, choice({"strict", "stale_without_quorum"}, "How tag pulls behave when the cluster cannot serve a linearizable read. "
                                                                    "`strict` returns 503. `stale_without_quorum` responds within a second "
                                                                    "from a node's replica or the agent's cache, with the age in a Warning header.", "availability matters more than the newest tag"));
-  KR_OPTION(agent.access, choice({"host", "repository", "user"}, "[Access control](../guides/authorization.md#agents) for clients on loopback and in `agent.trusted_networks`. With `host`, they pull with the agent's permissions. `repository` also never serves a blob under a repository name that no node has confirmed. With `user`, they need credentials like all other clients.", "tenants share the host"));
-  KR_OPTION(agent.trusted_networks, list("Addresses or CIDR networks whose clients are treated like those on loopback: they need neither TLS nor credentials.", "the agent runs in a container with published ports"));
-  KR_OPTION(agent.local_users, list("Accounts of this host, by name or numeric ID, that pull with the agent's permissions, as root and the agent's own user do. Other accounts need a login for private content.", "rootless Podman or a model client runs without a login"));
+  KR_OPTION(agent.access, choice({"host", "repository", "user"}, "[Access control](../guides/authorization.md#agents) for root, `agent.local_users` and clients in `agent.trusted_networks`. With `host`, they pull with the agent's permissions. `repository` also never serves a blob under a repository name that no node has confirmed. With `user`, they need credentials like all other clients.", "tenants share the host"));
+  KR_OPTION(agent.trusted_networks, list("Addresses or CIDR networks whose clients act as the agent, without TLS or credentials. Accounts of this host count only if an entry is their address or a loopback network.", "the agent runs in a container with published ports"));
+  KR_OPTION(agent.local_users, list("Accounts of this host, by name or numeric ID, that act as the agent, as root and its own user do.", "rootless Podman or a model client runs without a login"));
   KR_OPTION(agent.background_fill, boolean("Download the rest of a layer of which clients have read only ranges, while nothing else is being downloaded.", "lazy clients should cause no traffic beyond their reads"));
   KR_OPTION(agent.direct_max, bytes(0, 1 * kGiB, "Maximum size of a blob that is fetched directly from a node over HTTP, bypassing the swarm."));
   KR_OPTION(p2p.encryption, peer_encryption());

@@ -6,6 +6,8 @@
 
 #include "config/load.h"
 #include "config/entry_schemas.h"
+#include "config/exposure.h"
+#include "config/expression.h"
 #include "config/options.h"
 #include "config/shared.h"
 #include "src/core/digest.h"
@@ -16,10 +18,10 @@ namespace {
 using json = nlohmann::ordered_json;
 
 template <class C>
-std::string print_all(const C& config, const std::vector<Option<C>>& options) {
+Tree printed_tree(const C& config, const std::vector<Option<C>>& options) {
   Tree tree;
   for (const Option<C>& option : options) tree.at_path(option.path) = option.get(config);
-  return to_yaml(tree);
+  return tree;
 }
 
 std::string cell(std::string text) {
@@ -128,7 +130,6 @@ std::string schema(const std::string& title, const std::vector<Option<C>>& optio
 std::string without_secrets(std::string url) {
   const std::size_t host = url.find("//") + 2, path = url.find_first_of("/?#", host);
   if (path != url.npos && url.substr(path) != "/") url.replace(path, url.npos, "/***");
-  if (const std::size_t at = url.rfind('@'); at != url.npos) url.replace(host, at - host, "***");
   return url;
 }
 
@@ -138,10 +139,17 @@ std::string print(const NodeConfig& config) {
   // Not in the option's getter, because shared_values must keep agreeing with other releases.
   NodeConfig shown = config;
   for (NotifiedEndpoint& endpoint : shown.notifications.endpoints) endpoint.url = without_secrets(endpoint.url);
-  return print_all(shown, node_options());
+  // Uber Kraken's lists are printed as `match`, where an expression says where it starts.
+  for (auto* remotes : {&shown.remotes, &shown.build_index.remotes})
+    for (Remote& remote : *remotes)
+      for (std::string& expression : remote.match)
+        if (!check_search_expression(expression)) expression = ".*(?:" + expression + ")";
+  Tree tree = printed_tree(shown, node_options());
+  drop_implied(tree, config);
+  return to_yaml(tree);
 }
 
-std::string print(const AgentConfig& config) { return print_all(config, agent_options()); }
+std::string print(const AgentConfig& config) { return to_yaml(printed_tree(config, agent_options())); }
 
 std::map<std::string, std::string> shared_values(const NodeConfig& config) {
   static constexpr std::array kSharedKeys{"access.issuers", "access.rules", "backends", "backup.schedule", "build_index.backends", "build_index.remotes",
@@ -169,13 +177,16 @@ std::string reference_page() {
       "Each process reads one YAML file. Validate it with `kraken config check FILE`.\n\n"
       "- **Editors** complete and check keys with the JSON Schema. Run `kraken config schema node > node.schema.json`, and begin the file with `# yaml-language-server: $schema=node.schema.json`.\n"
       "- **Layering.** `extends: base.yaml` loads a base file, and `--secrets FILE` overrides both. Maps merge; lists and scalars replace.\n"
-      "- **Environment variables.** `${NAME}` expands a variable, and `${NAME:-text}` supplies a default.\n"
-      "- **Durations** are written `300ms`, `5s`, `1h30m` or `1d`. A bare number is nanoseconds, and `M` is minutes; both draw a warning.\n"
+      "- **Environment variables.** `${NAME}` expands a variable, which must be set and not empty. `${NAME:-text}` supplies a default, `${NAME:-}` allows an empty value, and `$${` is a literal `${`.\n"
+      "- **Durations** are written `300ms`, `5s`, `1h30m` or `1d`. `M` is refused, because it may mean minutes or months.\n"
       "- **Sizes** are written `4MB` or `10GB`, in powers of 1024 (`10GiB` is the same). **Rates** are written `200Mbit`, in powers of 1000.\n"
-      "- **Case** is ignored in units, host names and enumerated values.\n"
+      "- **Units** are required in durations and sizes, except for `0`. Uber Kraken's own keys also take round numbers of nanoseconds and bytes.\n"
+      "- **Regular expressions** are RE2. A `*` after a literal character is refused: write `v.*`, not `v*`. Uber Kraken's `namespace` and lists of remotes take any valid expression.\n"
+      "- **Secrets** go in quotes, in a variable or in a file, never in an address. They leave the host only over TLS, unless their entry has `plaintext: true`.\n"
+      "- **Case** is otherwise ignored in units, host names and enumerated values.\n"
       "- **Anchors.** Top-level keys that start with `x-` are ignored, so they can hold anchors for `<<: *name`.\n"
       "- **Unknown keys** are errors. Uber Kraken keys that have no effect here produce a warning.\n"
-      "- **Likely mistakes**, such as a directory named `~`, fail `kraken config check`. A node or agent warns and starts.\n"
+      "- **One verdict.** A file that fails `kraken config check` neither starts a process nor is reloaded. That includes a second YAML document, an unclosed quote, `~/` and `$NAME`.\n"
       "- **Reloading.** SIGHUP applies the settings marked *Reloadable*. The others need a restart.\n\n"
       "## `kraken node`\n";
   page_of(out, node_options());

@@ -1,11 +1,12 @@
 #include "config/remotes.h"
 
-#include <re2/re2.h>
-
 #include <algorithm>
 #include <array>
 
+#include "config/address.h"
+#include "config/expression.h"
 #include "config/host_list.h"
+#include "config/plaintext.h"
 #include "config/tree.h"
 #include "config/values.h"
 
@@ -26,17 +27,19 @@ constexpr std::array<TextKey, 7> kTextKeys{{{"security.basic.password_file", &Re
 constexpr std::array<std::string_view, 3> kTypes{"kraken", "registry", "stock"};
 constexpr std::size_t kNameMax = 200;
 
-/// What an entry says, with what is to be said of it.
+/// Reads one entry, and adds its errors to `errors`.
 class Reader {
  public:
-  Reader(std::string name, const Tree& entry) : entry_(entry) { out_.name = std::move(name); }
+  Reader(std::string name, const Tree& entry, std::vector<std::string>& errors) : entry_(entry), errors_(errors) {
+    out_.name = std::move(name);
+  }
 
   Remote read() {
     if (entry_.kind == Tree::Kind::kList) {
       out_.type = "stock";
       out_.server.address = out_.name;
       out_.server.plain = true;
-      read_match(entry_);
+      read_match(entry_, check_syntax);
     } else if (entry_.kind == Tree::Kind::kMap) {
       read_keys("", entry_);
     } else {
@@ -44,6 +47,8 @@ class Reader {
     }
     if (out_.name.empty() || out_.name.size() > kNameMax) wrong(entry_, "needs a name of at most 200 characters");
     if (out_.server.address.empty()) wrong(entry_, "has no `address`; set it to host:port");
+    if (const auto valid = check_web_address(out_.server.address); !valid && !out_.server.address.empty())
+      wrong(entry_, "has an invalid address; " + valid.error().detail);
     if (out_.match.empty()) wrong(entry_, "has no `match`; use [.*] to replicate all repositories");
     if (std::ranges::find(kTypes, out_.type) == kTypes.end())
       wrong(entry_, fmt::format("has the invalid type \"{}\"; use one of {}", out_.type, fmt::join(kTypes, ", ")));
@@ -52,21 +57,23 @@ class Reader {
     for (const std::string& what : check_security(out_.server)) wrong(entry_, what);
     if (const auto hosts = HostList::parse(out_.allow_redirect); !hosts)
       wrong(entry_, "has an invalid allow_redirect: " + hosts.error().detail);
+    if (const auto safe = check_plaintext(out_); !safe) wrong(entry_, safe.error().detail);
     return std::move(out_);
   }
 
  private:
   void wrong(const Tree& at, const std::string& what) {
-    out_.wrong.push_back(fmt::format("{}: the remote {} {}", at.where(), out_.name, what));
+    errors_.push_back(fmt::format("{}: the remote {} {}", at.where(), out_.name, what));
   }
 
-  void read_match(const Tree& list) {
+  void read_match(const Tree& list, Result<> (*check_one)(const std::string&)) {
     if (list.kind != Tree::Kind::kList) return wrong(list, "must have a list for `match`");
     for (const Tree& item : list.list) {
-      const re2::RE2 pattern(item.scalar, re2::RE2::Quiet);
-      if (!pattern.ok())
-        wrong(item, fmt::format("has \"{}\" in `match`, which is not a valid regular expression: {}", item.scalar,
-                                pattern.error()));
+      if (item.kind != Tree::Kind::kScalar) {
+        wrong(item, "has an item in `match` that is empty or not text; put each expression in quotes");
+      } else if (const auto valid = check_one(item.scalar); !valid) {
+        wrong(item, "has an invalid `match`: " + valid.error().detail);
+      }
       out_.match.push_back(item.scalar);
     }
   }
@@ -76,7 +83,7 @@ class Reader {
       const std::string path = prefix + key;
       if (value.kind == Tree::Kind::kNull) continue;  // leaves the default
       if (path == "match") {
-        read_match(value);
+        read_match(value, check_search_expression);
       } else if (path == "security.realms" || path == "allow_redirect") {
         if (value.kind != Tree::Kind::kList) wrong(value, fmt::format("must have a list for `{}`", path));
         for (const Tree& item : value.list)
@@ -99,6 +106,8 @@ class Reader {
       out_.type = text;
     } else if (path == "deletes") {
       read_boolean(path, value, out_.deletes);
+    } else if (path == "plaintext") {
+      read_boolean(path, value, out_.plaintext);
     } else if (path == "security.basic.username") {
       out_.server.username = text;
     } else if (path == "security.basic.password") {
@@ -121,16 +130,18 @@ class Reader {
   }
 
   const Tree& entry_;
+  std::vector<std::string>& errors_;
   Remote out_;
 };
 
 }  // namespace
 
-std::vector<Remote> remotes_of(const Tree& tree) {
+Result<std::vector<Remote>> remotes_of(const Tree& tree) {
+  if (tree.kind != Tree::Kind::kMap) return fail(Code::kInvalidArgument, "must be a map keyed by name");
   std::vector<Remote> out;
-  for (const auto& [name, entry] : tree.map) out.push_back(Reader(name, entry).read());
-  if (tree.kind == Tree::Kind::kScalar || tree.kind == Tree::Kind::kList)
-    out.emplace_back().wrong.push_back(fmt::format("{}: remotes must be a map keyed by name", tree.where()));
+  std::vector<std::string> errors;
+  for (const auto& [name, entry] : tree.map) out.push_back(Reader(name, entry, errors).read());
+  if (!errors.empty()) return fail(Code::kInvalidArgument, "is invalid at {}", fmt::join(errors, "; "));
   return out;
 }
 
@@ -144,6 +155,7 @@ Tree tree_of(const std::vector<Remote>& remotes) {
     entry.at_path("type") = Tree::text(remote.type);
     entry.at_path("match") = Tree::texts(remote.match);
     entry.at_path("deletes") = yes_or_no(remote.deletes);
+    if (remote.plaintext) entry.at_path("plaintext") = yes_or_no(true);
     if (!remote.server.username.empty()) {
       entry.at_path("security.basic.username") = Tree::text(remote.server.username);
       if (remote.server.password_file.empty()) entry.at_path("security.basic.password") = Tree::text("***");

@@ -1,11 +1,11 @@
 #pragma once
-// `remotes`: other clusters and registries that get what is pushed here. As with backends, an entry never keeps a
-// process from starting: what cannot be used of it is said, and left out. Threads: plain values.
+// `remotes`: other clusters and registries that get what is pushed here. Threads: plain values.
 
 #include <string>
 #include <vector>
 
 #include "config/backends/registry.h"
+#include "src/base/error.h"
 
 namespace kraken::config {
 
@@ -19,13 +19,13 @@ struct Remote {
   RegistryBackend server = {};     // where it is, and the login; its strip_prefix means nothing
   std::vector<std::string> match;  // regular expressions, found anywhere in repository:tag
   bool deletes = false;
-  std::vector<std::string> wrong;                // sentences; then it gets nothing
   std::vector<std::string> allow_redirect = {};  // as for a backend
+  bool plaintext = false;                        // likewise
   friend bool operator==(const Remote&, const Remote&) = default;
 };
 
 /// {name: {address, type, match, deletes, security}}, or as stock writes it {"host:port": [expression, ..]}.
-std::vector<Remote> remotes_of(const Tree& tree);
+Result<std::vector<Remote>> remotes_of(const Tree& tree);
 Tree tree_of(const std::vector<Remote>& remotes);
 
 }  // namespace kraken::config

@@ -1,10 +1,9 @@
 #include "config/retention.h"
 
-#include <re2/re2.h>
-
 #include <functional>
 #include <map>
 
+#include "config/expression.h"
 #include "config/tree.h"
 #include "config/values.h"
 #include "src/core/repository_pattern.h"
@@ -53,19 +52,16 @@ Result<std::string> repositories_pattern(const Tree& tree) {
 }
 
 Result<std::string> tags_pattern(const Tree& tree) {
-  const re2::RE2 pattern(tree.scalar, re2::RE2::Quiet);
   if (tree.kind != Kind::kScalar || tree.scalar.empty()) return wrong(tree, "a regular expression for tags is missing");
-  if (!pattern.ok())
-    return wrong(tree, fmt::format("\"{}\" is not a valid regular expression: {}", tree.scalar, pattern.error()));
+  if (const auto valid = check_expression(tree.scalar); !valid) return wrong(tree, valid.error().detail);
   return tree.scalar;
 }
 
 Result<Duration> time_of(const Tree& tree, std::string_view key) {
   const auto time = parse_duration(tree.scalar);
-  if (!time) return wrong(tree, time.error().detail);
-  // A bare number is nanoseconds, and everything would be older.
+  if (!time) return wrong(tree, time.error().within(key).detail);
   if (*time < std::chrono::seconds(1))
-    return wrong(tree, fmt::format("{} is \"{}\"; use a duration with a unit, for example 30d", key, tree.scalar));
+    return wrong(tree, fmt::format("{} is \"{}\"; use at least 1s, for example 30d", key, tree.scalar));
   return *time;
 }
 

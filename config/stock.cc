@@ -4,6 +4,8 @@
 #include <array>
 #include <span>
 
+#include "config/values.h"
+
 namespace kraken::config {
 namespace {
 
@@ -25,6 +27,44 @@ constexpr Name kNodeNames[] = {{"scheduler", "origin.scheduler"},
                                {"castore.cache_cleanup.aggressive_threshold", "blobs.eviction.above"},
                                {"castore.cache_cleanup.aggressive_lower_threshold", "blobs.eviction.down_to"}};
 constexpr Name kAgentNames[] = {{"docker_daemon", "container_runtime.docker"}};
+
+/// How the paths end of the keys in which stock counts nanoseconds or bytes without a unit.
+constexpr std::string_view kNanosecondKeys[] = {"scheduler.seeder_tti",
+                                                "scheduler.leecher_tti",
+                                                "scheduler.probe_timeout",
+                                                "connstate.blacklist_duration",
+                                                "conn.handshake_timeout",
+                                                "trackerserver.announce_interval",
+                                                "peerstore.local.ttl",
+                                                "_cleanup.ttl",
+                                                "_cleanup.tti",
+                                                "_cleanup.interval",
+                                                "registry_blob.timeout",
+                                                "registry_tag.timeout",
+                                                "http.download_timeout"};
+constexpr std::string_view kByteKeys[] = {"prefetch_min_blob_size", "prefetch_max_blob_size", ".upload_part_size"};
+
+/// Only a round number is surely meant in stock's unit; "30" is left for the parser to refuse.
+void add_stock_unit(std::string& text, std::string_view unit) {
+  constexpr std::uint64_t kTenMilliseconds = 10'000'000;
+  const std::uint64_t number = parse_integer(text).value_or(0);
+  const bool is_round = unit == "ns" ? number % kTenMilliseconds == 0 : number % 1024 == 0 || number % 1000 == 0;
+  if (number != 0 && is_round) text += unit;
+}
+
+void add_stock_units(Tree& tree, const std::string& path) {
+  const auto ends_path = [&](std::string_view ending) { return path.ends_with(ending); };
+  if (std::ranges::any_of(kNanosecondKeys, ends_path)) add_stock_unit(tree.scalar, "ns");
+  if (std::ranges::any_of(kByteKeys, ends_path)) add_stock_unit(tree.scalar, "B");
+  for (Tree& item : tree.list) add_stock_units(item, path);
+  for (auto& [key, value] : tree.map) {
+    if (ends_path("metainfogen.piece_lengths")) {
+      add_stock_unit(key, "B");
+      add_stock_unit(value.scalar, "B");
+    }
+    add_stock_units(value, path + "." + key);
+  }
+}
 
 /// Takes the value at a dotted path out of the tree, with the sections that it leaves empty.
 Tree take_out(Tree& tree, std::string_view path) {
@@ -146,6 +186,7 @@ const std::vector<ForeignKey>& foreign_keys() {
       {"hosts", kHashstate},
       {"cluster.ttl", "names are resolved on every connection"},
       {"healthcheck", kHealth},
+      {"cluster.healthcheck", kHealth},
       {"hashring", "use the top-level hashring"},
       {"hashring.refresh_interval", kHealth},
       {"hashring.membership_wait_timeout", kHealth},
@@ -181,10 +222,14 @@ const std::vector<ForeignKey>& foreign_keys() {
 }
 
 const ForeignKey* foreign_key(std::string_view path) {
+  static constexpr std::array<std::string_view, 4> kRoles{"origin.", "tracker.", "build_index.", "proxy."};
   const auto ends_so = [&](const ForeignKey& key) {
     if (!path.ends_with(key.path)) return false;
     const std::string_view before = path.substr(0, path.size() - key.path.size());
-    return before.empty() || before.ends_with('.') || (key.path.starts_with("cleanup.") && before.ends_with('_'));
+    if (key.path.starts_with("cleanup.")) return before.ends_with('_');
+    // Anywhere else it is one of our own keys, indented by mistake.
+    const bool is_own = key.path == "backends" || key.path == "remotes";
+    return before.empty() || (!is_own && std::ranges::find(kRoles, before) != kRoles.end());
   };
   const auto it = std::ranges::find_if(foreign_keys(), ends_so);
   return it == foreign_keys().end() ? nullptr : &*it;
@@ -196,6 +241,7 @@ void take_stock_names(Tree& tree, Role role) {
     constexpr std::array<std::string_view, 3> kWorse{"dpanic", "panic", "fatal"};
     if (std::ranges::find(kWorse, level->scalar) != kWorse.end()) tree.at_path("zap.level").scalar = "error";
   }
+  add_stock_units(tree, "");
   rename(tree, kBothNames);
   if (role == Role::kNode) {
     rename(tree, kNodeNames);

@@ -11,7 +11,7 @@ namespace kraken::config {
 
 /// A key of stock's that means nothing here.
 struct ForeignKey {
-  std::string_view path;    // as it ends: "zap" is also "origin.zap"
+  std::string_view path;    // also below a role: "zap" is also "origin.zap"
   std::string_view reason;  // why nothing is missed, or what is
 };
 const std::vector<ForeignKey>& foreign_keys();
@@ -19,7 +19,7 @@ const std::vector<ForeignKey>& foreign_keys();
 const ForeignKey* foreign_key(std::string_view path);
 
 /// Puts what stock calls otherwise where `kraken node` or `kraken agent` looks for it. What the file says under the
-/// name of here wins.
+/// name of here wins. Round numbers in stock's keys get the unit that stock gives them.
 enum class Role { kNode, kAgent };
 void take_stock_names(Tree& tree, Role role);
 

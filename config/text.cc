@@ -45,16 +45,6 @@ std::string from_utf16(std::string_view bytes, bool big) {
   return out;
 }
 
-bool is_marker(std::string_view line, std::string_view marker) {
-  return line.starts_with(marker) &&
-         (line.size() == marker.size() || line[marker.size()] == ' ' || line[marker.size()] == '\t');
-}
-
-bool says_something(std::string_view line) {
-  const std::size_t first = line.find_first_not_of(" \t");
-  return first != std::string_view::npos && line[first] != '#';
-}
-
 /// Each line with its number until `visit` gives something else than 0, which is returned.
 template <class Visit>
 int visit_lines(std::string_view text, Visit visit) {
@@ -74,6 +64,16 @@ void break_spaces(std::string& text) {
     if (between) text.replace(at, kNoBreak.size(), " ");
     at += between ? 1 : kNoBreak.size();
   }
+}
+
+/// Whether the lines after the first are indented as those of one value. `start` is what precedes it on its line.
+bool is_one_value(std::string_view start, std::string_view value) {
+  const std::size_t key = start.find_first_not_of(" -");
+  const std::size_t dash = start.rfind('-');
+  const std::size_t least = key != start.npos ? key + 1 : dash != start.npos ? dash + 1 : start.size();
+  return visit_lines(value, [&](std::string_view line, int number) {
+           return number > 1 && line.find_first_not_of(' ') < least ? number : 0;
+         }) == 0;
 }
 
 }  // namespace
@@ -116,22 +116,11 @@ bool is_utf8(std::string_view text) {
   return true;
 }
 
-int second_document(std::string_view text) {
-  bool begun = false;  // the first one
-  bool ended = false;
-  int second = 0;
-  return visit_lines(text, [&](std::string_view line, int number) {
-    if (is_marker(line, "...")) {
-      ended = begun;
-      return 0;
-    }
-    const bool marker = is_marker(line, "---");
-    if (marker && begun && second == 0) second = number;
-    begun = begun || marker;
-    if (!says_something(marker ? line.substr(3) : line) || line.starts_with('%')) return 0;
-    begun = true;
-    return second != 0 ? second : ended ? number : 0;
-  });
+std::string lower_case(std::string_view text) {
+  std::string out(text);
+  for (char& c : out)
+    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+  return out;
 }
 
 int tabbed_line(std::string_view text) {
@@ -153,12 +142,16 @@ Quote quote_at(std::string_view text, std::size_t position) {
   const auto line_of = [&](std::size_t at) {
     return 1 + static_cast<int>(std::ranges::count(text.substr(0, at), '\n'));
   };
+  const std::size_t line_start = text.rfind('\n', position) + 1;
+  const std::string_view start = text.substr(line_start, position - line_start);
   for (std::size_t at = position + 1; at < text.size(); ++at) {
     if (quote == '"' && text[at] == '\\') {
       ++at;
     } else if (text[at] == quote) {
       if (quote == '"' || at + 1 >= text.size() || text[at + 1] != quote)
-        return {.opens = line_of(position), .closes = line_of(at)};
+        return {.opens = line_of(position),
+                .closes = line_of(at),
+                .takes_keys = !is_one_value(start, text.substr(position, at + 1 - position))};
       ++at;  // '' in '...' is one '
     }
   }

@@ -12,15 +12,17 @@ namespace kraken::config {
 /// and any line ends. Bytes that are no UTF-8 stay.
 std::string plain_text(std::string bytes);
 bool is_utf8(std::string_view text);
+/// Of ASCII letters.
+std::string lower_case(std::string_view text);
 
-/// The line on which a second document with something in it begins; 0: there is none.
-int second_document(std::string_view text);
 /// The first line that is indented by a tab; 0: none is.
 int tabbed_line(std::string_view text);
 
 struct Quote {
   int opens = 0;   // 0: no quote stands there
   int closes = 0;  // 0: never
+  /// It runs over a line that is not indented below its key, and so is no long value but lacks its closing quote.
+  bool takes_keys = false;
 };
 /// Of the value that begins at `position`, behind its anchor and tag.
 Quote quote_at(std::string_view text, std::size_t position);

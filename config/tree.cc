@@ -1,8 +1,10 @@
 #include "config/tree.h"
 
 #include <algorithm>
-#include <cctype>
+#include <array>
+#include <sstream>
 
+#include <yaml-cpp/eventhandler.h>
 #include <yaml-cpp/yaml.h>
 
 #include "config/text.h"
@@ -15,10 +17,84 @@ constexpr std::size_t kFileBytesMax = 4 << 20;
 constexpr std::size_t kNodesMax = 100'000;  // aliases may multiply a small file
 constexpr int kDepthMax = 64;
 
+/// The value of ${inside}. An error names only what looks like a variable: anything else may be part of a password.
+Result<std::string> expand(std::string_view inside, const Environment& environment, Reading reading) {
+  const std::size_t colon = inside.find(":-");
+  const std::string name(inside.substr(0, colon));
+  const auto value = environment(name);
+  if (value && !value->empty()) return *value;
+  if (colon != std::string_view::npos) return std::string(inside.substr(colon + 2));  // as in a shell, also for an empty value
+  if (value && reading == Reading::kLenient) return *value;
+  if (value) return fail(Code::kInvalidArgument, "environment variable {0} is empty; set it, or write ${{{0}:-}} if the value may be empty", name);
+  if (!name.empty() && name.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_") == std::string::npos)
+    return fail(Code::kInvalidArgument, "environment variable {0} is not set; set it, or give a default as in ${{{0}:-value}}", name);
+  return fail(Code::kInvalidArgument, "what follows ${{ is neither ${{NAME}} nor ${{NAME:-value}}, or that variable is not set; write $${{ for a literal ${{");
+}
+
+/// ${NAME}, ${NAME:-default}, and $${ for a literal ${.
+Result<std::string> substitute(std::string_view text, const Environment& environment, Reading reading) {
+  std::string out;
+  while (!text.empty()) {
+    if (text.starts_with("$${")) {
+      out += "${";
+      text.remove_prefix(3);
+    } else if (text.starts_with("${")) {
+      const std::size_t close = text.find('}');
+      if (close == std::string_view::npos) return fail(Code::kInvalidArgument, "the value has ${{ without a closing brace; write $${{ for a literal ${{");
+      KR_TRY(const std::string value, expand(text.substr(2, close - 2), environment, reading));
+      out += value;
+      text.remove_prefix(close + 1);
+    } else {
+      out += text.front();
+      text.remove_prefix(1);
+    }
+  }
+  return out;
+}
+
+/// Finds what YAML::Load leaves unread. The first document ends at `---`, but also at a line that is indented less than its first.
+class LaterDocuments final : public YAML::EventHandler {
+ public:
+  /// The line on which the first of them with something in it begins; 0: there is none.
+  static int first_line(const std::string& text) {
+    constexpr int kDocumentsMax = 64;  // at a stray comma or bracket, the parser reports empty ones for ever
+    std::istringstream stream(text);
+    YAML::Parser parser(stream);
+    LaterDocuments found;
+    for (int count = 0; parser.HandleNextDocument(found); ++count)
+      if (count == kDocumentsMax || (count > 0 && found.has_content_)) return found.line_;
+    return 0;
+  }
+
+  void OnDocumentStart(const YAML::Mark& mark) override {
+    line_ = mark.line + 1;
+    has_content_ = false;
+  }
+  void OnDocumentEnd() override {}
+  void OnNull(const YAML::Mark&, YAML::anchor_t) override {}
+  void OnAlias(const YAML::Mark&, YAML::anchor_t) override {}
+  void OnScalar(const YAML::Mark&, const std::string&, YAML::anchor_t, const std::string&) override { has_content_ = true; }
+  void OnSequenceStart(const YAML::Mark&, const std::string&, YAML::anchor_t, YAML::EmitterStyle::value) override {}
+  void OnSequenceEnd() override {}
+  void OnMapStart(const YAML::Mark&, const std::string&, YAML::anchor_t, YAML::EmitterStyle::value) override {}
+  void OnMapEnd() override {}
+
+ private:
+  int line_ = 0;
+  bool has_content_ = false;
+};
+
+bool is_known_tag(std::string_view tag) {
+  constexpr std::string_view kStandard = "tag:yaml.org,2002:";
+  constexpr std::array<std::string_view, 7> kTypes{"str", "int", "float", "bool", "null", "seq", "map"};
+  if (tag.empty() || tag == "?" || tag == "!") return true;  // none, without and with quotes
+  return tag.starts_with(kStandard) && std::ranges::find(kTypes, tag.substr(kStandard.size())) != kTypes.end();
+}
+
 class Builder {
  public:
-  Builder(std::string file, std::string_view text, const Environment& environment, std::vector<std::string>& doubts)
-      : file_(std::move(file)), text_(text), environment_(environment), doubts_(doubts) {}
+  Builder(std::string file, std::string_view text, const Environment& environment, Reading reading)
+      : file_(std::move(file)), text_(text), environment_(environment), reading_(reading) {}
 
   Result<Tree> build(const YAML::Node& node, int depth) {
     Tree tree;
@@ -27,12 +103,12 @@ class Builder {
     if (++nodes_ > kNodesMax || depth > kDepthMax) {
       return fail(Code::kInvalidArgument, "{}: the file has too many values or is nested too deep", tree.where());
     }
+    if (reading_ == Reading::kStrict) KR_CHECK(check_written(node, tree));
     switch (node.Type()) {
       case YAML::NodeType::Undefined:
       case YAML::NodeType::Null: return tree;
       case YAML::NodeType::Scalar: {
         tree.kind = Tree::Kind::kScalar;
-        check_quote(node);
         KR_TRY(tree.scalar, replaced(node.Scalar(), tree));
         return tree;
       }
@@ -50,18 +126,26 @@ class Builder {
 
  private:
   Result<std::string> replaced(const std::string& text, const Tree& at) {
-    auto out = substitute(text, environment_);
+    auto out = substitute(text, environment_, reading_);
     if (!out) return std::unexpected(std::move(out).error().within(at.where()));
     return out;
   }
 
-  void check_quote(const YAML::Node& node) {
-    if (node.Mark().pos < 0) return;
-    const Quote quote = quote_at(text_, static_cast<std::size_t>(node.Mark().pos));
-    if (quote.opens == quote.closes) return;
-    std::string doubt = quote.closes == 0 ? fmt::format("{}:{}: the quote that opens on line {} is never closed; add the closing quote", file_, quote.opens, quote.opens)
-                                          : fmt::format("{}:{}: the quote that opens on line {} closes on line {}; keep each value on one line", file_, quote.opens, quote.opens, quote.closes);
-    if (std::ranges::find(doubts_, doubt) == doubts_.end()) doubts_.push_back(std::move(doubt));
+  /// No error repeats the text, which is often a password.
+  Result<> check_written(const YAML::Node& node, const Tree& at) const {
+    if (node.Mark().pos < 0) return {};
+    const auto position = std::min(static_cast<std::size_t>(node.Mark().pos), text_.size());
+    if (!is_known_tag(node.Tag()))
+      return fail(Code::kInvalidArgument, "{}: the value starts with !, which YAML reads as a tag; put the value in quotes", at.where());
+    if (node.IsNull() && text_.substr(position).starts_with('&'))
+      return fail(Code::kInvalidArgument, "{}: the value starts with &, which YAML reads as an anchor; put the value in quotes", at.where());
+    const Quote quote = node.IsScalar() ? quote_at(text_, position) : Quote();
+    if (quote.opens != 0 && quote.closes == 0)
+      return fail(Code::kInvalidArgument, "{0}:{1}: the quote that opens on line {1} is never closed; add the closing quote", file_, quote.opens);
+    if (quote.takes_keys)
+      return fail(Code::kInvalidArgument, "{0}:{1}: the quote that opens on line {1} closes on line {2}; add the closing quote, or indent the value's further lines",
+                  file_, quote.opens, quote.closes);
+    return {};
   }
 
   /// `<<: *name`, or a list of them: what the map itself does not say.
@@ -105,11 +189,11 @@ class Builder {
   std::string file_;
   std::string_view text_;
   const Environment& environment_;
-  std::vector<std::string>& doubts_;
+  Reading reading_;
   std::size_t nodes_ = 0;
 };
 
-Result<Tree> read_chain(const std::filesystem::path& file, const Environment& environment, std::vector<std::string>& doubts,
+Result<Tree> read_chain(const std::filesystem::path& file, const Environment& environment, Reading reading,
                         std::vector<std::filesystem::path>& chain) {
   std::error_code ec;
   const std::filesystem::path real = std::filesystem::weakly_canonical(file, ec);
@@ -125,7 +209,7 @@ Result<Tree> read_chain(const std::filesystem::path& file, const Environment& en
     }
     return std::unexpected(std::move(text).error());
   }
-  KR_TRY(Tree tree, parse_tree(*text, file.string(), environment, doubts));
+  KR_TRY(Tree tree, parse_tree(*text, file.string(), environment, reading));
   if (tree.kind == Tree::Kind::kNull) tree.kind = Tree::Kind::kMap;
   if (tree.kind != Tree::Kind::kMap) {
     return fail(Code::kInvalidArgument, "{}: the configuration must be a map of keys, for example `node:`", tree.where());
@@ -137,7 +221,7 @@ Result<Tree> read_chain(const std::filesystem::path& file, const Environment& en
   }
   const std::filesystem::path base_file = file.parent_path() / extends->second.scalar;
   tree.map.erase(extends);
-  KR_TRY(Tree base, read_chain(base_file, environment, doubts, chain));
+  KR_TRY(Tree base, read_chain(base_file, environment, reading, chain));
   overlay(base, std::move(tree));
   return base;
 }
@@ -145,8 +229,7 @@ Result<Tree> read_chain(const std::filesystem::path& file, const Environment& en
 bool is_plain(const std::string& text) {
   if (text.empty()) return false;
   static const std::vector<std::string> kWords{"true", "false", "null", "yes", "no", "on", "off", "~"};
-  std::string lower = text;
-  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  const std::string lower = lower_case(text);
   if (std::find(kWords.begin(), kWords.end(), lower) != kWords.end()) return lower == "true" || lower == "false";
   if (text.front() == ' ' || text.back() == ' ' || text.back() == ':') return false;
   if (std::string_view("-?:,[]{}#&*!|>'\"%@`").find(text.front()) != std::string_view::npos) return false;
@@ -154,8 +237,8 @@ bool is_plain(const std::string& text) {
          text.find(": ") == std::string::npos;
 }
 
-std::string scalar_yaml(const std::string& text) {
-  if (is_plain(text)) return text;
+std::string scalar_yaml(const std::string& text, bool is_in_brackets = false) {
+  if (is_plain(text) && !(is_in_brackets && text.find_first_of(",?[]{}") != std::string::npos)) return text;
   std::string out = "\"";
   for (std::size_t i = 0; i < text.size(); ++i) {
     const char c = text[i];
@@ -191,7 +274,7 @@ void emit(const Tree& tree, int indent, std::string& out) {
         out += " [";
         for (std::size_t i = 0; i < value.list.size(); ++i) {
           if (i > 0) out += ", ";
-          out += scalar_yaml(value.list[i].scalar);
+          out += scalar_yaml(value.list[i].scalar, true);
         }
         out += "]\n";
         break;
@@ -253,23 +336,24 @@ Tree& Tree::at_path(std::string_view path) {
 
 std::string Tree::where() const { return line > 0 ? fmt::format("{}:{}", file, line) : file; }
 
-Result<Tree> parse_tree(const std::string& bytes, const std::string& name, const Environment& environment, std::vector<std::string>& doubts) {
+Result<Tree> parse_tree(const std::string& bytes, const std::string& name, const Environment& environment, Reading reading) {
   const std::string text = plain_text(bytes);
   try {
-    const YAML::Node node = YAML::Load(text);
-    if (const int line = second_document(text); line != 0)
-      doubts.push_back(fmt::format("{}:{}: a second document begins on line {} and is ignored; use one file per process", name, line, line));
-    return Builder(name, text, environment, doubts).build(node, 0);
+    KR_TRY(Tree tree, Builder(name, text, environment, reading).build(YAML::Load(text), 0));
+    if (const int line = reading == Reading::kStrict ? LaterDocuments::first_line(text) : 0; line != 0)
+      return fail(Code::kInvalidArgument, "{0}:{1}: a second document begins on line {1}; remove any `---` or `...` there, and indent all top-level keys alike", name, line);
+    return tree;
   } catch (const YAML::Exception& e) {
     if (const int line = tabbed_line(text); line != 0 && line <= e.mark.line + 1)
       return fail(Code::kInvalidArgument, "{}:{}: line {} is indented with tabs, which YAML does not allow; use spaces", name, line, line);
-    return fail(Code::kInvalidArgument, "{}:{}: invalid YAML: {}", name, e.mark.line + 1, e.msg);
+    // After a colon, the parser quotes the text.
+    return fail(Code::kInvalidArgument, "{}:{}: invalid YAML: {}", name, e.mark.line + 1, e.msg.substr(0, e.msg.find(": ")));
   }
 }
 
-Result<Tree> read_tree(const std::filesystem::path& file, const Environment& environment, std::vector<std::string>& doubts) {
+Result<Tree> read_tree(const std::filesystem::path& file, const Environment& environment, Reading reading) {
   std::vector<std::filesystem::path> chain;
-  return read_chain(file, environment, doubts, chain);
+  return read_chain(file, environment, reading, chain);
 }
 
 void overlay(Tree& base, Tree over) {
@@ -291,47 +375,6 @@ void overlay(Tree& base, Tree over) {
 std::string to_yaml(const Tree& tree) {
   std::string out;
   emit(tree, 0, out);
-  return out;
-}
-
-Result<std::string> substitute(std::string_view text, const Environment& environment) {
-  std::string out;
-  while (!text.empty()) {
-    const std::size_t dollar = text.find('$');
-    out += text.substr(0, dollar);
-    if (dollar == std::string_view::npos) break;
-    text.remove_prefix(dollar);
-    if (text.starts_with("$${")) {
-      out += "${";
-      text.remove_prefix(3);
-      continue;
-    }
-    if (!text.starts_with("${")) {
-      out += '$';
-      text.remove_prefix(1);
-      continue;
-    }
-    const std::size_t close = text.find('}');
-    if (close == std::string_view::npos) {
-      return fail(Code::kInvalidArgument, "\"{}\" has ${{ without a closing brace; write $${{ for a literal ${{", text);
-    }
-    const std::string_view inside = text.substr(2, close - 2);
-    const std::size_t colon = inside.find(":-");
-    const std::string name(inside.substr(0, colon));
-    const auto value = environment(name);
-    // As in a shell, the default also stands for an empty value.
-    if (value && (!value->empty() || colon == std::string_view::npos)) {
-      out += *value;
-    } else if (colon != std::string_view::npos) {
-      out += inside.substr(colon + 2);
-    } else if (!std::ranges::all_of(name, [](char c) { return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '_'; })) {
-      return fail(Code::kInvalidArgument, "${{{}}} is neither ${{NAME}} nor ${{NAME:-value}}; write $${{ for a literal ${{", inside);
-    } else {
-      return fail(Code::kInvalidArgument,
-                  "environment variable {0} is not set; set it, or give a default as in ${{{0}:-value}}", name);
-    }
-    text.remove_prefix(close + 1);
-  }
   return out;
 }
 

@@ -44,18 +44,17 @@ struct Tree {
   std::string where() const;
 };
 
-/// Reads a file and everything it extends, the base underneath; ${NAME} is replaced in keys and values. Of several documents the
-/// first counts, and a quote that is never closed ends with the file: such things are told in `doubts` (config/doubts.h), with
-/// file and line.
-Result<Tree> read_tree(const std::filesystem::path& file, const Environment& environment, std::vector<std::string>& doubts);
+/// YAML drops text without a word in several ways: a second document, a quote that takes in further keys, a value that is only a
+/// tag or an anchor. kStrict refuses these, and a ${NAME} whose variable is empty.
+enum class Reading { kStrict, kLenient };
+
+/// Reads a file and everything it extends, the base underneath; ${NAME} is replaced in keys and values.
+Result<Tree> read_tree(const std::filesystem::path& file, const Environment& environment, Reading reading = Reading::kStrict);
 /// One YAML text, without `extends`; `name` stands for the file in errors.
-Result<Tree> parse_tree(const std::string& text, const std::string& name, const Environment& environment, std::vector<std::string>& doubts);
+Result<Tree> parse_tree(const std::string& text, const std::string& name, const Environment& environment, Reading reading = Reading::kStrict);
 /// Lays `over` on `base`: maps merge key by key, lists and scalars replace; an empty value replaces nothing.
 void overlay(Tree& base, Tree over);
 /// The tree as YAML.
 std::string to_yaml(const Tree& tree);
-
-/// ${NAME}, ${NAME:-default}, and $${ for a literal ${.
-Result<std::string> substitute(std::string_view text, const Environment& environment);
 
 }  // namespace kraken::config

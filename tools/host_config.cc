@@ -1,6 +1,57 @@
 #include "tools/host_config.h"
 
+#include <fmt/ranges.h>
+#include <unistd.h>
+
+#include <variant>
+#include <vector>
+
+#include "config/exposure.h"
+#include "src/access/audit.h"
+#include "src/access/gate.h"
+#include "src/agent/access/local_users.h"
+#include "src/base/secret.h"
+
 namespace kraken::tools {
+namespace {
+
+void add_secret_files(const config::Backend& entry, std::vector<std::string>& files) {
+  const auto add = [&files](const auto& settings) {
+    if constexpr (requires { settings.password_file; }) files.push_back(settings.password_file);
+    if constexpr (requires { settings.token_file; }) files.push_back(settings.token_file);
+    if constexpr (requires { settings.delegation_token; }) files.push_back(settings.delegation_token);
+    if constexpr (requires { settings.sides; })
+      for (const config::Backend& side : settings.sides) add_secret_files(side, files);
+  };
+  std::visit(add, entry.settings);
+}
+
+std::vector<std::string> secret_files_of(const config::NodeConfig& node) {
+  std::vector<std::string> files;
+  for (const auto* list : {&node.backends, &node.origin.backends, &node.build_index.backends})
+    for (const config::Backend& entry : *list) add_secret_files(entry, files);
+  if (node.backup.to.backend) add_secret_files(*node.backup.to.backend, files);
+  for (const auto* list : {&node.remotes, &node.build_index.remotes})
+    for (const config::Remote& remote : *list) files.push_back(remote.server.password_file);
+  for (const config::Issuer& issuer : node.access.issuers) files.push_back(issuer.token_file);
+  return files;
+}
+
+Result<> check_audit_log(const config::NodeConfig& node) {
+  const std::filesystem::path file = node.access.audit.file;
+  const std::string directory = file.parent_path() / "";
+  const auto is_below = [&](const std::string& data) { return (data + "/").starts_with(directory); };
+  std::error_code ec;
+  const bool is_created_at_start = !directory.empty() && !std::filesystem::exists(directory, ec) &&
+                                   (is_below(node.metadata.path) || is_below(node.blobs.path));
+  if (is_created_at_start) return {};
+  const auto writable = access::check_audit_file(file);
+  // A full disk is no fault of the settings, and the node has to run to free space. `kraken status` reports it.
+  if (!writable && writable.error().code == Code::kDiskFull && !std::filesystem::is_character_file(file, ec)) return {};
+  return writable;
+}
+
+}  // namespace
 
 config::LoadOptions service_options(std::filesystem::path file) {
   config::LoadOptions options;
@@ -18,6 +69,30 @@ Result<config::Loaded<config::AgentConfig>> load_enrolled_agent(const config::Lo
   config::LoadOptions enrolled = options;
   enrolled.overrides.emplace_back("tls.dir", kJoinedFolder);
   return config::load_agent(enrolled);
+}
+
+Result<> check_node_files(const config::NodeConfig& config) {
+  std::vector<std::string> errors;
+  const auto note = [&errors](std::string_view key, const auto& checked) {
+    if (!checked) errors.push_back(key.empty() ? checked.error().detail : checked.error().within(key).detail);
+  };
+  note("", config::check_token(config));
+  note("", access::check_files(config.access));
+  note("access.audit.file", check_audit_log(config));
+  if (!config.tls.is_generated) note("tls", check_tls_files(config.tls, "node"));
+  for (const std::string& file : secret_files_of(config))
+    if (::access(file.c_str(), R_OK) == 0) note("", read_secret(file));
+  if (errors.empty()) return {};
+  return fail(Code::kInvalidArgument, "{}", fmt::join(errors, "\n"));
+}
+
+Result<> check_agent_files(const config::AgentConfig& config) {
+  KR_CHECK(agent::LocalUsers::find(config.agent.local_users));
+  std::error_code ec;
+  if (config.tls.server.cert.path.empty() && !std::filesystem::exists(config.tls.dir + "/agent.crt", ec)) return {};
+  const auto files = check_tls_files(config.tls, "agent");
+  if (!files) return std::unexpected(files.error().within("tls"));
+  return {};
 }
 
 }  // namespace kraken::tools

@@ -39,13 +39,15 @@ concept Is = std::is_same_v<std::remove_const_t<Settings>, Type>;
 
 /// Each message continues the words "backend entry".
 struct BackendCheck {
-  std::string name;                       // the backend's identity in metadata, unless the entry has a name
-  std::vector<std::string> wrong;         // errors
-  std::vector<std::string> ignored = {};  // warnings
+  std::string name;                // the backend's identity in metadata, unless the entry has a name
+  std::vector<std::string> wrong;  // errors
 
   /// Adds an error unless `value` is empty or one of `choices`.
   void choice(std::string_view type, std::string_view key, const std::string& value,
               std::initializer_list<std::string_view> choices);
+  /// Each adds an error unless `value` is empty or has that form (config/address.h).
+  void web_address(std::string_view key, const std::string& value);
+  void host_and_port(std::string_view key, const std::string& value);
 };
 
 }  // namespace kraken::config

@@ -13,10 +13,7 @@ BackendCheck check(HdfsBackend& hdfs, const std::string&) {
                    .wrong = {}};
   if (hdfs.namenodes.empty()) out.wrong.emplace_back("of type hdfs requires `namenodes`, a list of host:port");
   if (hdfs.upload_directory.empty()) hdfs.upload_directory = HdfsBackend().upload_directory;  // as in stock
-  if (hdfs.name_path == "identity")
-    out.ignored.emplace_back(
-        "of type hdfs with name_path identity stores only blobs, because HDFS paths cannot contain the colon of "
-        "repository:tag; remove name_path to store tags too");
+  for (const std::string& namenode : hdfs.namenodes) out.host_and_port("namenodes", namenode);
   return out;
 }
 

@@ -24,6 +24,10 @@ BackendCheck check(RedisBackend& redis, const std::string& type) {
         fmt::format("of type {} requires exactly one of `redis: {{addr: host:port}}`, `redis_cluster: {{addrs: [..]}}` "
                     "and `redis_sentinel: {{addrs: [..]}}`",
                     type));
+  for (const std::string& address : addresses_of(redis))
+    out.host_and_port(is_cluster || is_sentinel ? "addrs" : "addr", address);
+  if (!redis.redis_sentinel.username.empty() && redis.redis_sentinel.password.text.empty())
+    out.wrong.emplace_back("has a username but no password in redis_sentinel");
   if (is_sentinel && redis.redis_sentinel.master_name.empty())
     out.wrong.emplace_back("requires redis_sentinel.master_name");
   if (is_cluster && redis.db != 0) out.wrong.emplace_back("sets `db`, but Redis Cluster has only database 0");
@@ -39,7 +43,7 @@ BackendCheck check(RedisBackend& redis, const std::string& type) {
     out.wrong.push_back(fmt::format("has the invalid part_size {}; it must be positive and at most {}",
                                     format_bytes(redis.part_size), format_bytes(kRedisPartMax)));
   if (redis.ttl != Duration::zero() && redis.ttl < std::chrono::seconds(1))
-    out.wrong.push_back(fmt::format("has the ttl {}; add a unit, as in 30d", format_duration(redis.ttl)));
+    out.wrong.push_back(fmt::format("has the ttl {}; use at least 1s", format_duration(redis.ttl)));
   return out;
 }
 

@@ -14,6 +14,8 @@ BackendCheck check(ShadowBackend& shadow, const std::string&) {
   for (const Backend& side : shadow.sides) {
     if (std::holds_alternative<std::monostate>(side.settings))
       out.wrong.emplace_back("of type shadow requires both `active_backend` and `shadow_backend`");
+    if (side.type.starts_with("registry_") || side.type == "http" || side.type == "huggingface")
+      out.wrong.push_back(fmt::format("of type shadow requires two writable backends, and {} is read-only", side.type));
   }
   return out;
 }

@@ -10,6 +10,8 @@ namespace kraken::config {
 BackendCheck check(SqlBackend& sql, const std::string&) {
   BackendCheck out{.name = "sql:" + sql.dialect, .wrong = {}};
   if (!sql.password.text.empty() && sql.user.empty()) out.wrong.emplace_back("of type sql has a password but no user");
+  if (sql.password.text.empty() && !sql.user.empty())
+    out.wrong.emplace_back("of type sql has a user but no password; name a user without one in `connection_string`");
   if (sql.connection_string.text.empty()) {
     out.wrong.emplace_back("of type sql requires `connection_string`");
   } else if (sql.dialect == "mysql") {

@@ -108,9 +108,9 @@ std::string describe_card(std::string_view readme) {
   if (readme.starts_with("\xEF\xBB\xBF")) readme.remove_prefix(3);
   const std::size_t end = readme.find("\n---");
   if (!readme.starts_with("---") || end == std::string_view::npos) return "{}";
-  std::vector<std::string> ignored;
   const auto as_written = [](const std::string& name) { return "${" + name + "}"; };
-  const auto tree = config::parse_tree(std::string(readme.substr(0, end + 1)), "README.md", as_written, ignored);
+  const auto tree =
+      config::parse_tree(std::string(readme.substr(0, end + 1)), "README.md", as_written, config::Reading::kLenient);
   if (!tree || tree->map.empty()) return "{}";
   json card = json_of(*tree);
   json info{{"cardData", card}};

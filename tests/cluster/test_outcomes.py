@@ -1,11 +1,11 @@
-"""Commands and settings that do not have the requested effect say so."""
+"""Commands that do not have the requested effect say so."""
 
 import json
 import signal
 
 import pytest
 
-from tests.harness import Production, digest_of, wait_for
+from tests.harness import Production, wait_for
 
 
 @pytest.mark.sanitized
@@ -34,25 +34,3 @@ def test_commands_that_match_nothing_or_wait_in_vain(kraken):
         expect("repair adopt --force", 0, "Adopted the new hashstate; the ring has epoch 2")
         expect("repair adopt --force", 0, "No running node has a new hashstate")
         expect("repair", 0, "ring 2")
-
-
-@pytest.mark.parametrize(("namespace", "extra", "cause"), [(".*", {"roots": "x"}, "roots"), ("*", {}, "regular expression")])
-def test_an_invalid_backend_is_down_and_not_absent(kraken, namespace, extra, cause):
-    with Production(kraken, nodes=1, agents=1, settings={"build_index": {"write_through": True}}) as site:
-        node, entry = site.nodes[0], site.settings["backends"][1]
-        site.settings["backends"][1] = entry | {"namespace": namespace, "backend": {"testfs": entry["backend"]["testfs"] | extra}}
-        site.write_config(node)
-        site.start()
-        assert any(problem["code"] == "backend" and cause in problem["text"] for problem in node.status()["problems"])
-        for process in (node, site.agents[0]):
-            for path in ("manifests/old", f"blobs/{digest_of(b'old')}"):
-                assert process.registry("GET", f"/v2/team-a/app/{path}").status == 503
-        with pytest.raises(AssertionError, match="503"):
-            node.push_image("team-a/app", "v1", [b"layer"])
-
-        site.settings["backends"][1] = entry
-        site.write_config(node)
-        node.stop()
-        site.wait_ready([node.start()])
-        node.push_image("team-a/app", "v1", [b"layer"])
-        wait_for(lambda: not node.status()["backends"][-1]["waiting"] and "tag_written_back" in node.log_text(), 60, "the push is written back")

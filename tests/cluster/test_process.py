@@ -98,21 +98,11 @@ def test_nobody_reads_the_log_and_everything_is_answered(kraken):
                 cluster.wait_ready([process])
 
 
-def test_a_file_with_doubtful_words_starts_a_node_and_config_check_refuses_it(kraken):
-    with Cluster(kraken, nodes=1, node_yaml="http: {drain: 50}\n---\nnode: {label: another}\n") as cluster:
-        cluster.start()
-        node = cluster.nodes[0]
-        said = [line for line in node.log_text().splitlines() if "warn" in line and "config.doubtful" in line]
-        assert len(said) == 2 and "50 nanoseconds" in "".join(said) and "a second document begins on line" in "".join(said), said
-        checked = subprocess.run([kraken, "config", "check", node.config], stdin=subprocess.DEVNULL, capture_output=True, check=False)
-        assert checked.returncode == 3 and checked.stderr.count(b"\n") == 2, checked
-
-
 def test_stocks_files_and_options_start_a_node_and_an_agent(kraken):
     with Cluster(kraken, nodes=1, agents=1) as cluster:
         node, agent = cluster.nodes[0], cluster.agents[0]
         both = "zap: {level: warn}\nnginx: {name: x, cache_dir: /x}\nmetrics: {backend: disabled}\ntls: {server: {disabled: true, cert: {path: /x}}}\n"
-        files = {node: f"cluster: {{static: ['{node.host}:15002']}}\nhashring: {{max_replica: 1}}\ncastore: {{cache_dir: /x}}\nbackends: [{{namespace: .*}}]\n"
+        files = {node: f"cluster: {{static: ['{node.host}:15002']}}\nhashring: {{max_replica: 1}}\ncastore: {{cache_dir: /x}}\n"
                        f"metadata: {{path: {node.folder}/metadata, reserve: 64MB}}\nblobs: {{path: {node.folder}/blobs, reserve: 64MB}}\n",
                  agent: f"tracker: {{hosts: {{static: ['{node.host}:15003']}}}}\nbuild_index: {{hosts: {{static: ['{node.host}:15004']}}}}\nallowed_cidrs: [127.0.0.1]\n"
                         f"store: {{download_dir: {agent.folder}/download, cache_dir: {agent.folder}/cache, reserve: 64MB}}\n"}
@@ -127,7 +117,6 @@ def test_stocks_files_and_options_start_a_node_and_an_agent(kraken):
             cluster.wait_ready([process])
             for word in ("nginx is ignored", "--port: Ignored" if process is node else "--cluster: Ignored"):
                 wait_for(lambda word=word, process=process: word in process.log_text(), 30, f"the log has {word}")
-        assert "backend entry has no backend type" in node.log_text()
         agent.registry_port = 17000
         digest = node.push_blob("library/x", b"x" * 100_000)
         assert agent.pull_blob("library/x", digest) == b"x" * 100_000

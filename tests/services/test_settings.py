@@ -31,10 +31,10 @@ def test_the_examples_are_valid(kraken: str, tmp_path: Path, page: str) -> None:
         ("backend: {s3: {bucket: b, sse: AES256, sse_kms_key_id: k}}", True, "requires `sse: aws:kms`"),
         ("backend: {registry_blob: {address: a.test, security: {credsStore: ../sh}}}", True, "invalid credsStore"),
         ("backend: {redis_tag: {redis_sentinel: {addrs: ['a.test:1']}}}", True, "master_name"),
-        ("backend: {redis_tag: {redis: {addr: 'a.test:1'}, password: p}}", False, "sent in plaintext"),
+        ("backend: {redis_tag: {redis: {addr: 'a.test:1'}, password: p}}", True, "`plaintext: true`"),
         ("backend: {testfs: {addr: 'a.test:1'}}, bandwidth: {enable: true}", False, "bandwidth.enable has no effect"),
         ("backend: {s3: {bucket: b, aws: user}}, bandwidth: {enabled: true, egress_bits_per_sec: 8}", False, "aws of the s3 backend is ignored"),
-        ("backend: {s3: {bucket: b}}}, {namespace: team, backend: {s3: {bucket: c}}", False, "gets no repository"),
+        ("backend: {s3: {bucket: b}}}, {namespace: team, backend: {s3: {bucket: c}}", True, "gets no repository"),
     ],
 )
 def test_backend_diagnostics(kraken: str, tmp_path: Path, entry: str, is_error: bool, message: str) -> None:
@@ -54,6 +54,6 @@ def test_uber_krakens_dns_form_makes_each_address_a_tracker(kraken: str, tmp_pat
         assert f"resolve: {resolve}" in subprocess.check_output([kraken, "config", "print", "--kind", "agent", tmp_path / "agent.yaml"], text=True)
 
 
-def test_origins_in_cluster_hosts_draw_a_warning(kraken: str, tmp_path: Path) -> None:
+def test_origins_in_cluster_hosts_are_refused(kraken: str, tmp_path: Path) -> None:
     result = check(kraken, tmp_path, "node", "hashring: {max_replica: 2}\ncluster: {hosts: {static: ['a.test:15002', 'b.test:15002']}}")
-    assert result.returncode == 0 and "runs alone" in result.stdout, result
+    assert result.returncode == 3 and "would run alone" in result.stdout, result

@@ -26,23 +26,17 @@ struct Words {
   std::string root = "/";
 };
 
-template <class C>
-void add_doubts(const config::Loaded<C>& loaded, Findings& findings) {
-  for (const auto* notes : {&loaded.doubts, &loaded.warnings})
-    for (const std::string& note : *notes) findings.note("configuration", note);
-}
-
 Result<> examine(const std::string& file, const Words& words, Findings& findings) {
   config::LoadOptions options = service_options(file);
   DoctorRemote remote;
   if (is_agents_file(options)) {
     KR_TRY(const auto loaded, load_enrolled_agent(options));
     doctor::examine(remote, loaded.config, words.root, findings);
-    add_doubts(loaded, findings);
+    for (const std::string& warning : loaded.warnings) findings.note("configuration", warning);
   } else {
     KR_TRY(const auto loaded, config::load_node(options));
     doctor::examine(remote, loaded.config, words.host, findings);
-    add_doubts(loaded, findings);
+    for (const std::string& warning : loaded.warnings) findings.note("configuration", warning);
   }
   return {};
 }

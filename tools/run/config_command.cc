@@ -3,11 +3,8 @@
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
-#include "config/issuers.h"
 #include "config/load.h"
-#include "config/pitfalls.h"
-#include "src/access/gate.h"
-#include "src/migrations/migrations.h"
+#include "src/node/node.h"
 #include "tools/command.h"
 #include "tools/file_kind.h"
 #include "tools/host_config.h"
@@ -30,7 +27,6 @@ int load(Words words, bool print) {
   if (!words.secrets.empty()) options.secrets = words.secrets;
   const bool agent = words.kind == "agent" || (words.kind == "auto" && is_agents_file(options));
   std::vector<std::string> warnings;
-  std::vector<std::string> doubts;
   bool is_empty = false;
   std::string text;
   std::string label;
@@ -38,36 +34,20 @@ int load(Words words, bool print) {
     auto loaded = load_enrolled_agent(options);
     if (!loaded) return report(loaded.error()), kExitConfig;
     warnings = loaded->warnings;
-    doubts = loaded->doubts;
-    const config::Tls& tls = loaded->config.tls;
-    const bool may_enroll = tls.server.cert.path.empty() && !std::filesystem::exists(tls.dir + "/agent.crt", ec);
-    if (const auto files = check_tls_files(tls, "agent"); !files && !may_enroll) doubts.push_back("tls: " + files.error().detail);
+    if (const auto files = check_agent_files(loaded->config); !files) return report(files.error()), kExitConfig;
     text = config::print(loaded->config);
   } else {
     auto loaded = config::load_node(options);
     if (!loaded) return report(loaded.error()), kExitConfig;
     warnings = loaded->warnings;
-    doubts = loaded->doubts;
-    if (const config::Access& settings = loaded->config.access; settings.is_on()) {
-      std::ranges::copy(config::issuer_warnings(settings.issuers), std::back_inserter(warnings));
-      if (const auto rules = print ? Result<>() : migrations::check_rules(loaded->config); !rules) return report(rules.error()), kExitConfig;
-      if (const auto files = access::check_files(settings); !files) doubts.push_back(files.error().detail);
-      if (const auto audit = access::check_audit_file(settings.audit.file); !audit) doubts.push_back("access.audit.file: " + audit.error().detail);
-    }
-    if (const auto files = check_tls_files(loaded->config.tls, "node"); !files) doubts.push_back("tls: " + files.error().detail);
+    if (const auto files = check_node_files(loaded->config); !files) return report(files.error()), kExitConfig;
+    if (const auto data = print ? Result<>() : node::check_data(loaded->config); !data) return report(data.error()), kExitConfig;
     is_empty = loaded->is_empty;
     text = config::print(loaded->config);
     const auto own = config::own_label(loaded->config, config::host_identity());
-    std::string own_host;
-    for (const config::Member& member : config::members(loaded->config).value_or(std::vector<config::Member>()))
-      if (own ? member.label == *own : !config::is_loopback(member.host)) own_host = member.host;
-    if (std::string open = config::open_ports_warning(loaded->config, own_host); !open.empty() && !print) warnings.push_back(std::move(open));
     label = own ? fmt::format(" (this host is node {})", *own) : fmt::format("\nkraken: on this machine: {}", own.error().detail);
   }
   for (const std::string& warning : warnings) fmt::print(stderr, "kraken: warning: {}\n", warning);
-  // A process starts with these, for the sake of files that were written long ago; whoever asks has the file at hand.
-  if (!doubts.empty() && !print) return report(Error{Code::kInvalidArgument, fmt::format("{}", fmt::join(doubts, "\n"))}), kExitConfig;
-  for (const std::string& doubt : doubts) fmt::print(stderr, "kraken: warning: {}\n", doubt);
   if (print) {
     fmt::print("{}", text);
   } else {

@@ -26,16 +26,14 @@ int check(const Words& words) {
   const auto loaded = config::load_node(options);
   if (!loaded) return report(loaded.error()), kExitConfig;
   for (const std::string& said : loaded->warnings) fmt::print(stderr, "kraken: warning: {}\n", said);
-  for (const std::string& said : loaded->doubts) fmt::print(stderr, "kraken: {}\n", said);
 
   net::Loops loops(1, "backends");
   net::FilePool files(1, 64);
-  bool all_good = loaded->doubts.empty();
+  bool all_good = true;
   {
     http::Client client(files, http::outbound());
     const backend::Backends backends = backend::Backends::make(loaded->config, client, files);
-    if (backends.empty())
-      return report(Error{Code::kNotFound, words.file + " configures no usable backend"}), kExitNotFound;
+    if (backends.empty()) return report(Error{Code::kNotFound, words.file + " configures no backend"}), kExitNotFound;
     std::vector<std::vector<std::string>> rows{{"backend", "result"}};
     for (const auto& place : backends.places()) {
       auto trying = net::with_deadline(kEachMax, backend::try_out(*place), "the backend");

@@ -5,32 +5,11 @@ import re
 import subprocess
 from pathlib import Path
 
-import pytest
-
 from tests.harness import ROOT
 
 
 def run(*command: str | Path, **environment: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, env=os.environ | environment, input="", capture_output=True, text=True, check=False)
-
-
-@pytest.mark.parametrize(
-    ("template", "meant", "typed", "advice"),
-    [
-        ("retention: [{repositories: [a], tags: [{match: '.*', keep: {pushed_within: %s}}]}]", "6m", "6M", "6 minutes; write 180d"),
-        ("retention: [{repositories: [a], tags: [{match: '%s', keep: {newest: 1}}]}]", r"pr-\d*", "pr-*", 'did you mean "pr-.*"'),
-        ("protect: [{repositories: [a*], tags: '%s', from: [delete]}]", "v[0-9]*", "v*", 'did you mean "v.*"'),
-        ("access: {htpasswd: %s}", "'', enabled: false", "''", "authentication is disabled"),
-        ("access: {htpasswd: %s}", "'', enabled: false", "", "authentication is disabled"),
-    ],
-)
-def test_config_check_warns_of_likely_mistakes(kraken: str, tmp_path: Path, template: str, meant: str, typed: str, advice: str) -> None:
-    config = tmp_path / "node.yaml"
-    config.write_text(template % meant)
-    assert run(kraken, "config", "check", config).stderr == ""
-    config.write_text(template % typed)
-    checked = run(kraken, "config", "check", config)
-    assert checked.returncode == 0 and f"warning: {config}:1: " in checked.stderr and advice in checked.stderr, checked
 
 
 def test_tune_asks_never_lowers_a_limit_and_can_be_undone(kraken: str, tmp_path: Path) -> None:

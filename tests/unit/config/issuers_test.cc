@@ -11,9 +11,8 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
 Result<std::vector<Issuer>> read(const std::string& entries) {
-  std::vector<std::string> doubts;
   const auto nothing = [](const std::string&) { return std::nullopt; };
-  return issuers_of(parse_tree(entries, "node.yaml", nothing, doubts).value());
+  return issuers_of(parse_tree(entries, "node.yaml", nothing).value());
 }
 
 std::string why_not(const std::string& entries) {

@@ -43,13 +43,6 @@ class Load : public testing::Test {
     return loaded ? "" : loaded.error().detail;
   }
 
-  /// Of a file that a process starts with nevertheless.
-  std::string doubt(const std::string& text) {
-    auto loaded = load_node(options(text));
-    EXPECT_TRUE(loaded) << text << loaded.error().detail;
-    return loaded ? fmt::format("{}", fmt::join(loaded->doubts, "\n")) : "";
-  }
-
   const kraken::test::TemporaryFolder temporary_;
   const std::filesystem::path folder_ = temporary_.path();
   std::map<std::string, std::string> environment_;
@@ -73,7 +66,7 @@ hashstate:
 cluster: {hosts: [a, b]}
 metainfogen:
   piece_lengths: {0: 1MB, 4GB: 8MB}
-raft: {beat: 20ms, election_min: 200000000, election_max: 1s, shards: 8}
+raft: {beat: 20ms, election_min: 200ms, election_max: 1s, shards: 8}
 blobs: {sync: false, reserve: 5GB}
 origin: {scheduler: {conn: {bandwidth: {egress_bits_per_sec: 200Mbit}}}}
 tracker: {peerhandoutpolicy: {priority: default}, balanced_port: 0}
@@ -114,6 +107,8 @@ blobs: {path: "/a/$${literal}/${EMPTY:-none}"}
   EXPECT_EQ(config.metadata.path, "/tmp/x/metadata");
   EXPECT_EQ(config.blobs.path, "/a/${literal}/none");
   EXPECT_THAT(node_error("node:\n  label: ${NOBODY}\n"), testing::AllOf(HasSubstr("node.yaml:2"), HasSubstr("NOBODY")));
+  EXPECT_THAT(node_error("tls: {dir: \"${EMPTY}\"}\n"), HasSubstr("environment variable EMPTY is empty"));
+  EXPECT_EQ(node("node: {zone: \"${EMPTY:-}\"}\n").node.zone, "");
 }
 
 TEST_F(Load, AValueFromTheEnvironmentCannotAddKeys) {
@@ -130,6 +125,30 @@ TEST_F(Load, SecretsAndTheCommandLineGoOnTop) {
   EXPECT_EQ(loaded->config.cluster.token, "hidden");
   EXPECT_EQ(loaded->config.node.host, "127.0.0.3");
   EXPECT_THAT(print(loaded->config), testing::Not(HasSubstr("hidden")));
+}
+
+TEST_F(Load, TheCommandLineIsLiteralText) {
+  environment_["HOME"] = "/root";
+  for (const char* text : {"east\"1", "${HOME}", "$HOME", "[a, b]", "a: b # c"}) {
+    LoadOptions load = options("gc: {scanners: [old]}\n");
+    load.overrides = {{"node.zone", text}, {"gc.scanners", text}};
+    const auto loaded = load_node(load);
+    ASSERT_TRUE(loaded) << loaded.error().detail;
+    EXPECT_EQ(loaded->config.node.zone, text);
+    EXPECT_THAT(loaded->config.gc.scanners, testing::ElementsAre(text));
+  }
+}
+
+TEST_F(Load, AClientFindsAddressesInAFileThatTheNodeRefuses) {
+  LoadOptions load = options("metadata: {reserve: 20}\nbackends: [{}]\nadmin: {port: 24002}\ntls: {dir: /tls}\n---\na: b\n");
+  EXPECT_FALSE(load_node(load));
+  load.only_addresses = true;
+  const auto loaded = load_node(load);
+  ASSERT_TRUE(loaded) << loaded.error().detail;
+  EXPECT_EQ(loaded->config.admin.port, 24002);
+  EXPECT_EQ(loaded->config.tls.dir, "/tls");
+  write("node.yaml", "tls: {dri: /tls}\n");
+  EXPECT_FALSE(load_node(load));
 }
 
 TEST_F(Load, AReloadChangesWhatCanAndNamesWhatWaits) {
@@ -204,12 +223,11 @@ TEST_F(Load, AHashstateMustMakeSense) {
   EXPECT_THAT(node_error("hashstate: {127.0.0.1: {label: a, wieght: 1}}\n"), HasSubstr("wieght"));
 }
 
-TEST_F(Load, BeyondLoopbackTheMissingTlsIsSpelledOut) {
-  EXPECT_THAT(node_error("node: {host: 10.0.0.1}\n"), HasSubstr("tls.server.disabled: true"));
-  EXPECT_THAT(node_error("node: {host: 0.0.0.0}\n"), HasSubstr("tls.server.disabled: true"));
-  EXPECT_EQ(node("node: {host: 10.0.0.1}\ntls: {server: {disabled: true}}\n").node.host, "10.0.0.1");
-  EXPECT_EQ(node("node: {host: 10.0.0.1}\ntls: {dir: /etc/kraken/tls}\n").node.host, "10.0.0.1");
-  EXPECT_THAT(node_error("node: {host: 10.0.0.1}\n"), HasSubstr("kraken cert issue node --label LABEL --host 10.0.0.1"));
+TEST_F(Load, BeyondLoopbackANodeHasLoginsOrIsOpenedExplicitly) {
+  EXPECT_TRUE(node("node: {host: 10.0.0.1}\n").access.is_on());
+  const std::string plain = "node: {host: 10.0.0.1}\ntls: {server: {disabled: true}}\n";
+  EXPECT_THAT(node_error(plain), HasSubstr("access.open"));
+  EXPECT_TRUE(node(plain + "access: {open: true}\n").access.open);
   EXPECT_TRUE(is_loopback("127.3.2.1"));
   EXPECT_FALSE(is_loopback("127.example.com"));
 }
@@ -234,7 +252,7 @@ TEST_F(Load, TheOwnLabelIsFoundOrAskedFor) {
 
 TEST_F(Load, AHostIsFoundInTheHashstateHoweverItIsWritten) {
   const HostIdentity identity{.hostname = "Node2.example.com", .addresses = {"fd00::2"}};
-  const std::string tls = "tls: {server: {disabled: true}}\n";
+  const std::string tls = "tls: {server: {disabled: true}}\naccess: {open: true}\n";
   EXPECT_EQ(*own_label(node("hashstate: {NODE1: {label: a}, node2: {label: b}}\n"), identity), "b");
   EXPECT_EQ(*own_label(node(tls + "hashstate: {NODE1: {label: a}, node2: {label: b}}\nnode: {host: node1.example.com}\n"), identity), "a");
   // The same name goes before one that only begins so.
@@ -248,7 +266,7 @@ TEST_F(Load, AHostIsFoundInTheHashstateHoweverItIsWritten) {
 
 TEST_F(Load, AHostHasNoPort) {
   for (const std::string host : {"127.0.0.2:15002", "http://x", "[::1]:15002"}) {
-    EXPECT_THAT(doubt("hashstate: {\"" + host + "\": {label: a}}\n"), HasSubstr("a host name or IP address without scheme and port")) << host;
+    EXPECT_THAT(node_error("hashstate: {\"" + host + "\": {label: a}}\n"), HasSubstr("a host name or IP address without scheme and port")) << host;
     EXPECT_THAT(node_error("node: {host: \"" + host + "\"}\n"), HasSubstr("a host name or IP address without scheme and port")) << host;
   }
 }
@@ -282,6 +300,7 @@ TEST_F(Load, WhatIsPrintedLoadsToTheSame) {
 TEST_F(Load, EveryExampleLoads) {
   environment_["KRAKEN_HOST"] = "127.0.0.1";
   environment_["KRAKEN_DATA"] = "/tmp/kraken";
+  environment_["CLUSTER_TOKEN"] = "0123456789abcdef0123456789abcdef";
   const std::filesystem::path examples = std::filesystem::path(KRAKEN_SOURCE_DIR) / "config/examples";
   int files = 0;
   for (const auto& entry : std::filesystem::recursive_directory_iterator(examples)) {

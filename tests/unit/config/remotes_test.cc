@@ -16,12 +16,15 @@ using ::testing::HasSubstr;
 
 class RemotesTest : public ::testing::Test {
  protected:
-  Loaded<NodeConfig> load(const std::string& yaml) {
+  Result<Loaded<NodeConfig>> try_load(const std::string& yaml) {
     const auto file = folder_.path() / "node.yaml";
     std::ofstream(file) << yaml;
     LoadOptions options;
     options.file = file;
-    auto loaded = load_node(options);
+    return load_node(options);
+  }
+  Loaded<NodeConfig> load(const std::string& yaml) {
+    auto loaded = try_load(yaml);
     EXPECT_TRUE(loaded) << loaded.error().detail;
     return loaded.value_or(Loaded<NodeConfig>());
   }
@@ -38,7 +41,6 @@ remotes:
     match: [.*]
     security: {basic: {username: me, password: "a secret"}, tls: {ca: /ca.pem}}
 )");
-  EXPECT_THAT(loaded.doubts, ElementsAre());
   ASSERT_EQ(loaded.config.remotes.size(), 2U);
   const Remote& tokyo = loaded.config.remotes[0];
   EXPECT_EQ(tokyo.type, "kraken");
@@ -53,16 +55,18 @@ remotes:
 }
 
 TEST_F(RemotesTest, OfStockAreListsUnderAnAddress) {
-  const auto loaded = load(R"(build_index: {remotes: {"index.example.com:5004": ["^library/"]}})");
-  EXPECT_THAT(loaded.doubts, ElementsAre());
+  const auto loaded = load(R"(build_index: {remotes: {"index.example.com:5004": ["library/*"]}})");
   ASSERT_EQ(loaded.config.build_index.remotes.size(), 1U);
   const Remote& remote = loaded.config.build_index.remotes[0];
   EXPECT_EQ(remote.type, "stock");
   EXPECT_EQ(remote.server.address, "index.example.com:5004");
   EXPECT_TRUE(remote.server.plain);
+  EXPECT_THAT(remote.match, ElementsAre("library/*"));
+  EXPECT_THAT(load(print(load("remotes: {'a:1': [library/.*]}").config)).config.remotes.at(0).match,
+              ElementsAre(".*(?:library/.*)"));
 }
 
-TEST_F(RemotesTest, ThatCannotBeUsedAreSaidAndKeepNobodyFromStarting) {
+TEST_F(RemotesTest, ThatCannotBeUsedAreRefused) {
   const std::pair<const char*, const char*> all[] = {
       {"remotes: {a: {match: [.*]}}", "has no `address`"},
       {"remotes: {a: {address: b}}", "has no `match`"},
@@ -70,13 +74,15 @@ TEST_F(RemotesTest, ThatCannotBeUsedAreSaidAndKeepNobodyFromStarting) {
       {"remotes: {a: {address: b, match: [.*], type: dragon}}", "use one of kraken, registry, stock"},
       {"remotes: {a: {address: b, match: [.*], adress: c}}", "unknown key \"adress\""},
       {"remotes: {a: {address: b, match: [.*], type: stock, deletes: true}}", "cannot have `deletes`"},
+      {"remotes: {a: {address: b, match: [public/.*]}}", "write \"^public/.*\""},
+      {"remotes: {a: {address: b, match: [^public/*]}}", "write \"^public/.*\""},
+      {"remotes: {'a:1': [.*]}\nbuild_index: {remotes: {'a:1': [.*]}}", "both have a:1"},
       {"remotes: [a]", "must be a map keyed by name"},
   };
   for (const auto& [yaml, said] : all) {
-    const auto loaded = load(yaml);
-    ASSERT_EQ(loaded.doubts.size(), 1U) << yaml;
-    EXPECT_THAT(loaded.doubts[0], HasSubstr(said)) << yaml;
-    EXPECT_FALSE(loaded.config.remotes.at(0).wrong.empty()) << yaml;
+    const auto loaded = try_load(yaml);
+    ASSERT_FALSE(loaded) << yaml;
+    EXPECT_THAT(loaded.error().detail, HasSubstr(said)) << yaml;
   }
 }
 

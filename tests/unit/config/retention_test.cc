@@ -41,7 +41,6 @@ protect:
   - {repositories: ["**"], tags: stable, from: [delete]}
 )");
   ASSERT_TRUE(loaded) << loaded.error().detail;
-  EXPECT_THAT(loaded->doubts, ElementsAre());
   const NodeConfig& config = loaded->config;
   using std::chrono::hours;
   EXPECT_THAT(config.retention,
@@ -68,8 +67,11 @@ TEST_F(RetentionTest, AWrongRuleIsAnErrorThatNamesItsLine) {
       {"retention: [{repositories: [a], tags: [{match: a, keep: {newest: 0}}]}]", "a number from 1"},
       {"retention: [{repositories: [a], tags: [{match: a, keep: {oldest: 3d}}]}]",
        "valid keys are newest, pulled_within, pushed_within"},
-      {"retention: [{repositories: [a], tags: [{match: a, keep: {pulled_within: 14}}]}]", "pulled_within is \"14\""},
-      {"retention: [{repositories: [a], untagged: {keep: {pushed_within: 30}}}]", "use a duration with a unit"},
+      {"retention: [{repositories: [a], tags: [{match: a, keep: {pulled_within: 14}}]}]",
+       "pulled_within: 14 needs a unit"},
+      {"retention: [{repositories: [a], untagged: {keep: {pushed_within: 6M}}}]", "minutes or months"},
+      {"retention: [{repositories: [a], tags: [{match: 'pr-*', keep: {newest: 1}}]}]", "write \"pr-.*\""},
+      {"protect: [{repositories: [a], tags: 'v*', from: [delete]}]", "write \"v.*\""},
       {"retention: [{repositories: [a], untagged: {keep: {newest: 3}}}]", "untagged must be {keep"},
       {"retention: [{repositories: [a], untagged: {keep: {pushed_within: 3d, pulled_within: 3d}}}]",
        "untagged must be {keep"},

@@ -37,6 +37,10 @@ class Stock : public testing::Test {
     EXPECT_TRUE(loaded) << loaded.error().detail;
     return loaded ? *std::move(loaded) : Loaded<AgentConfig>{};
   }
+  std::string node_error(const std::string& text) {
+    const auto loaded = load_node(options(text));
+    return loaded ? "" : loaded.error().detail;
+  }
   const kraken::test::TemporaryFolder temporary_;
 };
 
@@ -66,8 +70,9 @@ writeback: {retry_interval: 100ms}
 blobrefresh: {size_limit: 10GB}
 backend_manager: {log: {}}
 auth: {}
-backends: [{namespace: .*, backend: {testfs: {addr: "localhost:14000"}}},
+backends: [{namespace: near/*, backend: {testfs: {addr: "localhost:14000"}}},
            {namespace: ^far/, backend: {s3: {bucket: b, region: r, list_max_keys: 250}}}]
+access: {open: true}
 )");
   EXPECT_EQ(loaded.config.log.level, "warn");
   EXPECT_EQ(loaded.config.log.format, "json");
@@ -76,7 +81,6 @@ backends: [{namespace: .*, backend: {testfs: {addr: "localhost:14000"}}},
   EXPECT_EQ(loaded.config.metainfogen.piece_lengths.at(0), 1 * kMiB);
   EXPECT_EQ(loaded.config.origin.scheduler.seeder_tti, 7min);
   EXPECT_EQ(loaded.config.origin.scheduler.conn.bandwidth.egress_bits_per_sec, 1'000'000'000U);
-  EXPECT_THAT(loaded.doubts, IsEmpty());
   ASSERT_EQ(loaded.config.backends.size(), 2U);
   EXPECT_EQ(std::get<TestFsBackend>(loaded.config.backends[0].settings).addr, "localhost:14000");
   EXPECT_THAT(loaded.warnings, Contains(HasSubstr("stock.yaml:25: list_max_keys of the s3 backend is ignored")));
@@ -89,15 +93,39 @@ backends: [{namespace: .*, backend: {testfs: {addr: "localhost:14000"}}},
 
 TEST_F(Stock, ABackendSaysWhatIsDeletedThere) {
   const std::string entry = "backends: [{namespace: .*, backend: {testfs: {addr: \"localhost:14000\"}}, delete: ";
-  EXPECT_THAT(node(kEveryRole + entry + "tags}]").doubts, IsEmpty());
-  EXPECT_THAT(node(kEveryRole + entry + "never}]").doubts, IsEmpty());
-  EXPECT_FALSE(node(kEveryRole + entry + "never}]").config.backends.front().deletes);
-  EXPECT_THAT(node(kEveryRole + entry + "all}]").doubts, IsEmpty());
-  EXPECT_TRUE(node(kEveryRole + entry + "all}]").config.backends.front().purges);
-  const auto loaded = node(kEveryRole + entry + "blobs}]");
-  EXPECT_THAT(loaded.doubts, Contains(HasSubstr("backends.delete is \"blobs\", which is treated as `tags`")));
-  EXPECT_FALSE(loaded.config.backends.front().purges);
-  EXPECT_TRUE(loaded.config.backends.front().keeps_blobs());
+  EXPECT_TRUE(node(entry + "tags}]").config.backends.at(0).deletes);
+  EXPECT_FALSE(node(entry + "never}]").config.backends.at(0).deletes);
+  EXPECT_FALSE(node(entry + "Never}]").config.backends.at(0).deletes);
+  EXPECT_TRUE(node(entry + "all}]").config.backends.at(0).purges);
+  for (const char* word : {"false", "none", "blobs", "''", "[never]"})
+    EXPECT_THAT(node_error(entry + word + "}]"), HasSubstr("use `never`")) << word;
+  EXPECT_THAT(node_error(entry + "tags, delet: never}]"), HasSubstr("unknown key \"delet\""));
+}
+
+TEST_F(Stock, OnlyItsOwnKeysTakeRoundNumbersWithoutAUnit) {
+  const NodeConfig config = node(R"(
+scheduler: {seeder_tti: 300000000000}
+castore: {cache_cleanup: {tti: 3600000000000}}
+metainfogen: {piece_lengths: {0: 4194304, 1073741824: 8388608}}
+server: {prefetch_max_blob_size: 50000000}
+backends: [{namespace: .*, backend: {registry_blob: {address: a, timeout: 60000000000}}}]
+)")
+                                .config;
+  EXPECT_EQ(config.origin.scheduler.seeder_tti, 5min);
+  EXPECT_EQ(config.blobs.eviction.idle, 1h);
+  EXPECT_EQ(config.metainfogen.piece_lengths.at(kGiB), 8 * kMiB);
+  EXPECT_EQ(config.proxy.server.prefetch_max_blob_size, 50'000'000U);
+  EXPECT_EQ(std::get<RegistryBackend>(config.backends.at(0).settings).timeout, 1min);
+  for (const char* text : {"scheduler: {seeder_tti: 300}", "server: {prefetch_max_blob_size: 50}",
+                           "gc: {hold: 3600000000000}", "blobs: {reserve: 1048576}"})
+    EXPECT_THAT(node_error(text), HasSubstr("needs a unit")) << text;
+}
+
+TEST_F(Stock, ItsKeysAreIgnoredOnlyWhereItHasThem) {
+  for (const char* text : {"blobs: {backends: []}", "proxy: {remotes: {}}", "access: {auth: x}", "gc: {store: x}"})
+    EXPECT_THAT(node_error(text), HasSubstr("unknown key")) << text;
+  EXPECT_THAT(node_error("cluster: {hosts: {static: ['a:15002', 'b:15002']}}"), HasSubstr("would run alone"));
+  EXPECT_THAT(node("tag_store: {write_through: true}").warnings, ElementsAre(HasSubstr("has no effect")));
 }
 
 TEST_F(Stock, OneValueMayNameSeveralServers) {

@@ -15,7 +15,6 @@ namespace {
 using testing::AllOf;
 using testing::ElementsAre;
 using testing::HasSubstr;
-using testing::IsEmpty;
 
 class Written : public testing::Test {
  protected:
@@ -33,11 +32,7 @@ class Written : public testing::Test {
     EXPECT_TRUE(loaded) << bytes << "\n" << loaded.error().detail;
     return loaded ? *std::move(loaded) : Loaded<NodeConfig>{};
   }
-  NodeConfig good(const std::string& bytes) {
-    auto loaded = load(bytes);
-    EXPECT_THAT(loaded.doubts, IsEmpty()) << bytes;
-    return std::move(loaded.config);
-  }
+  NodeConfig good(const std::string& bytes) { return load(bytes).config; }
   std::string refused(const std::string& bytes) {
     const auto loaded = load_node(options(bytes));
     EXPECT_FALSE(loaded) << bytes;
@@ -64,14 +59,11 @@ TEST_F(Written, SizesAndTimesInEveryUsualForm) {
   EXPECT_EQ(good(kThree + "  upload_ttl: 1h 30m\n").blobs.upload_ttl, 90min);
 }
 
-TEST_F(Written, ABareNumberIsNanosecondsAsInStockAndHardlyMeantSo) {
-  const auto loaded = load("http: {drain: 10}\n");
-  EXPECT_EQ(loaded.config.http.drain, Duration(10));
-  EXPECT_THAT(
-      loaded.doubts,
-      ElementsAre(HasSubstr("node.yaml:1: http.drain is 10 nanoseconds because it has no unit; did you mean 10s?")));
-  EXPECT_THAT(refused("blobs: {upload_ttl: 30}\n"), AllOf(HasSubstr("did you mean 30s?"), HasSubstr("at least 1s")));
-  EXPECT_EQ(good("http: {drain: 10000000000}\n").http.drain, 10s);
+TEST_F(Written, ANumberNeedsItsUnit) {
+  EXPECT_THAT(refused("http: {drain: 10}\n"), HasSubstr("node.yaml:1: http.drain 10 needs a unit, as in 10s"));
+  EXPECT_THAT(refused("metadata: {block_cache: 512}\n"), HasSubstr("512 needs a unit, as in 512GB, 512MB"));
+  EXPECT_THAT(refused("gc: {history: 12M}\n"), HasSubstr("minutes or months"));
+  EXPECT_EQ(good("http: {drain: 0}\nblobs: {reserve: 0}\n").blobs.reserve, 0U);
 }
 
 TEST_F(Written, LetterCaseMeansNothingInWordsAndHosts) {
@@ -120,30 +112,31 @@ TEST_F(Written, AnEmptyFileSaysNothing) {
 TEST_F(Written, AQuoteThatIsNotClosedOnItsLine) {
   const std::string head = "node:\n  host: 127.0.0.1\nhashstate:\n  127.0.0.1: {label: a}\nmetadata:\n";
   for (const std::string quote : {"\"", "'", "!!str \"", "&p '"}) {
-    const auto loaded = load(head + "  path: " + quote + "/srv/metadata\nblobs:\n  path: /srv/blobs\n");
-    EXPECT_THAT(loaded.doubts, ElementsAre(HasSubstr("node.yaml:6: the quote that opens on line 6 is never closed")))
+    EXPECT_THAT(refused(head + "  path: " + quote + "/srv/metadata\nblobs:\n  path: /srv/blobs\n"),
+                HasSubstr("node.yaml:6: the quote that opens on line 6 is never closed"))
         << quote;
-    EXPECT_THAT(loaded.config.metadata.path, HasSubstr("/srv/metadata blobs:")) << "as it is written";
   }
-  EXPECT_THAT(load(head + "  path: \"/srv/a\nblobs:\n  path: /srv/b\"\n").doubts,
-              ElementsAre(HasSubstr("opens on line 6 closes on line 8")));
+  EXPECT_THAT(refused(head + "  path: \"/srv/a\nblobs:\n  path: /srv/b\"\n"),
+              HasSubstr("opens on line 6 closes on line 8"));
+  EXPECT_THAT(refused("gc:\n  scanners:\n  - 'a\n  - b'\n"), HasSubstr("opens on line 3 closes on line 4"));
+  EXPECT_EQ(good("node:\n  zone: 'a long\n    name'\n").node.zone, "a long name");
+  EXPECT_THAT(good("gc:\n  scanners:\n  - 'a long\n    name'\n").gc.scanners, ElementsAre("a long name"));
   EXPECT_EQ(good("blobs: {path: '/it''s \"here\"'}\nnode: {label: \"a \\\" b\"}\n").blobs.path, "/it's \"here\"");
   EXPECT_EQ(good("# it's a comment\nnode: {label: it's}\n").node.label, "it's");
 }
 
 TEST_F(Written, QuotesAndSpacesThatOnlyLookLikeThem) {
-  EXPECT_THAT(load("blobs: {path: \xE2\x80\x9C/srv/blobs\xE2\x80\x9D}\n").doubts,
-              ElementsAre(HasSubstr("typographic quote or space")));
-  EXPECT_THAT(load("blobs: {path: '\"/srv/blobs\"'}\n").doubts, ElementsAre(HasSubstr("quotes included")));
+  EXPECT_THAT(refused("blobs: {path: \xE2\x80\x9C/srv/blobs\xE2\x80\x9D}\n"), HasSubstr("typographic quote or space"));
+  EXPECT_THAT(refused("blobs: {path: '\"/srv/blobs\"'}\n"), HasSubstr("two pairs of quotes"));
 }
 
-TEST_F(Written, OfSeveralDocumentsTheFirstCounts) {
-  const auto two = load("---\n" + kThree + "---\nnode:\n  label: other\n");
-  EXPECT_EQ(two.config.node.label, "");
-  EXPECT_EQ(two.config.blobs.path, "/srv/blobs");
-  EXPECT_THAT(two.doubts, ElementsAre(HasSubstr("node.yaml:13: a second document begins on line 13")));
-  EXPECT_THAT(load("---\n---\nnode: {label: a}\n").doubts, ElementsAre(HasSubstr("line 2")));
-  EXPECT_THAT(load("node: {label: a}\n...\nnode: {label: b}\n").doubts, ElementsAre(HasSubstr("line 3")));
+TEST_F(Written, ASecondDocumentIsRefused) {
+  EXPECT_THAT(refused("---\n" + kThree + "---\nnode:\n  label: other\n"),
+              HasSubstr("node.yaml:13: a second document begins on line 13"));
+  for (const char* text : {"---\n---\nnode: {label: a}\n", "node: {label: a}\n...\nnode: {label: b}\n",
+                           "  node: {label: a}\nlog: {level: warn}\n", "{node: {label: a}}\nlog: {level: warn}\n",
+                           "{node: {label: a}},\nlog: {level: warn}\n"})
+    EXPECT_THAT(refused(text), HasSubstr("a second document")) << text;
   EXPECT_EQ(good("%YAML 1.1\n---\n# the only one\n" + kThree + "...\n---\n# nothing more\n").blobs.path, "/srv/blobs");
 }
 
@@ -158,46 +151,47 @@ TEST_F(Written, NoBreakSpacesOfAWebPageAreSpaces) {
                  "127.0.0.1\n")
                 .node.host,
             "127.0.0.1");
-  const auto meant = load("blobs: {path: /srv/my\xC2\xA0 blobs}\n");
-  EXPECT_EQ(meant.config.blobs.path, "/srv/my\xC2\xA0 blobs");
-  EXPECT_THAT(meant.doubts, ElementsAre(HasSubstr("typographic quote or space")));
+  EXPECT_THAT(refused("blobs: {path: /srv/my\xC2\xA0 blobs}\n"), HasSubstr("typographic quote or space"));
 }
 
-TEST_F(Written, WarningsDoNotQuoteCredentials) {
-  EXPECT_THAT(load("backends: [{namespace: '.*', backend: {s3: {region: r, bucket: $BUCKET, name_path: identity,\n"
-                   "  root_directory: /r, aws_access_key_id: a, aws_secret_access_key: se$cret,\n"
-                   "  aws_session_token: to`ken}}}]\n")
-                  .doubts,
-              ElementsAre(HasSubstr("to expand $BUCKET")));
+TEST_F(Written, CredentialsMayBeAnyBytes) {
+  const std::string error = refused(
+      "backends: [{namespace: '.*', backend: {s3: {region: r, bucket: $BUCKET, name_path: identity,\n"
+      "  root_directory: /r, aws_access_key_id: a, aws_secret_access_key: se$CRET,\n"
+      "  aws_session_token: to`ken}}}]\n");
+  EXPECT_THAT(error, AllOf(HasSubstr("write ${BUCKET}"), testing::Not(HasSubstr("aws_"))));
 }
 
 TEST_F(Written, VariablesAndCommandsOfAShell) {
   EXPECT_THAT(refused("node: {host: $NOPE}\n"),
-              AllOf(HasSubstr("node.yaml:1: node.host is \"$NOPE\"; to expand $NOPE, write ${NOPE}"),
-                    testing::Not(HasSubstr("TLS"))));
-  EXPECT_THAT(load("blobs: {path: $HOME/blobs}\n").doubts, ElementsAre(HasSubstr("to expand $HOME, write ${HOME}")));
-  EXPECT_THAT(load("hashstate: {$NODE_1: {label: a}, 127.0.0.1: {label: b}}\n").doubts,
-              ElementsAre(HasSubstr("a key of hashstate is \"$NODE_1\"")));
-  EXPECT_THAT(load("metadata: {path: /srv/$(hostname)}\n").doubts,
-              ElementsAre(HasSubstr("command substitution is not supported")));
-  EXPECT_EQ(good("cluster: {token: pa$$word$1$and, hosts: \"${SET}\"}\n").cluster.token, "pa$$word$1$and");
-  EXPECT_THAT(good("cluster: {hosts: \"${SET}\"}\n").cluster.hosts, ElementsAre("a", "b", "c"));
+              HasSubstr("node.yaml:1: node.host contains $NOPE, which is not expanded; write ${NOPE}"));
+  EXPECT_THAT(refused("blobs: {path: /srv/$name/blobs}\n"), HasSubstr("write ${name}"));
+  EXPECT_THAT(refused("hashstate: {$NODE_1: {label: a}, 127.0.0.1: {label: b}}\n"),
+              HasSubstr("a key of hashstate contains $NODE_1"));
+  EXPECT_THAT(refused("metadata: {path: /srv/$(hostname)}\n"), HasSubstr("command substitution is not supported"));
+  EXPECT_EQ(good("cluster: {token: pa$$word$1$and}\n").cluster.token, "pa$$word$1$and");
+  EXPECT_THAT(good("gc: {scanners: \"${SET}\"}\n").gc.scanners, ElementsAre("a", "b", "c"));
+}
+
+TEST_F(Written, ADirectoryThatExistsMayHaveAnyName) {
+  const std::string directory = temporary_.path() / "$HOME";
+  const std::string text = "blobs: {path: '" + directory + "/blobs'}\n";
+  EXPECT_THAT(refused(text), HasSubstr("write ${HOME}"));
+  std::filesystem::create_directory(directory);
+  EXPECT_EQ(good(text).blobs.path, directory + "/blobs");
 }
 
 TEST_F(Written, ATildeIsAFoldersNameAndNobodyMeansThat) {
-  const auto loaded = load("blobs: {path: ~/blobs}\n");
-  EXPECT_EQ(loaded.config.blobs.path, "~/blobs") << "where the blobs may already be";
-  EXPECT_THAT(loaded.doubts, ElementsAre(HasSubstr("~ is not expanded")));
+  EXPECT_THAT(refused("blobs: {path: ~/blobs}\n"), HasSubstr("not expanded to the home directory"));
   EXPECT_EQ(good("blobs: {path: ~}\n").blobs.path, NodeConfig{}.blobs.path);
 }
 
 TEST_F(Written, AHostHasNoPortAndIsOneNode) {
-  EXPECT_THAT(
-      load("hashstate: {127.0.0.1: {label: a}, \"127.0.0.2:15002\": {label: b}}\n").doubts,
-      ElementsAre(HasSubstr("the host of b in the hashstate is \"127.0.0.2:15002\"; use a host name or IP address "
-                            "without scheme and port")));
-  EXPECT_THAT(load("hashstate: {localhost: {label: a}, LOCALHOST: {label: b}}\nnode: {label: a}\n").doubts,
-              ElementsAre(HasSubstr("the same host twice")));
+  EXPECT_THAT(refused("hashstate: {127.0.0.1: {label: a}, \"127.0.0.2:15002\": {label: b}}\n"),
+              HasSubstr("the host of b in the hashstate is \"127.0.0.2:15002\"; use a host name or IP address without "
+                        "scheme and port"));
+  EXPECT_THAT(refused("hashstate: {localhost: {label: a}, LOCALHOST: {label: b}}\nnode: {label: a}\n"),
+              HasSubstr("the same host twice"));
 }
 
 TEST_F(Written, EveryEncodingAndLineEnd) {
@@ -217,9 +211,8 @@ TEST_F(Written, EveryEncodingAndLineEnd) {
                                    windows, old_mac, "\xEF\xBB\xBF" + windows})
     EXPECT_EQ(good(bytes).blobs.path, "/b\xC3\xBC\xF0\x9F\x90\x99") << testing::PrintToString(bytes.substr(0, 12));
 
-  const auto latin = load("# f\xFCr alle\nblobs: {path: /b\xFC}\n");
-  EXPECT_EQ(latin.config.blobs.path, "/b\xFC") << "the folder's name as it is written";
-  EXPECT_THAT(latin.doubts, ElementsAre(HasSubstr("node.yaml:2: blobs.path is not valid UTF-8")));
+  EXPECT_THAT(refused("# f\xFCr alle\nblobs: {path: /b\xFC}\n"),
+              HasSubstr("node.yaml:2: blobs.path is not valid UTF-8"));
   EXPECT_EQ(good("# f\xFCr alle\nblobs: {path: /b}\n").blobs.path, "/b");
 }
 

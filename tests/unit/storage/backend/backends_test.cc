@@ -7,16 +7,14 @@
 #include "config/tree.h"
 #include "http/client.h"
 #include "src/net/file_pool.h"
+#include "tests/unit/storage/backend/entries.h"
 
 namespace kraken::backend {
 namespace {
 
 class BackendsTest : public ::testing::Test {
  protected:
-  std::vector<config::Backend> entries(const std::string& yaml) {
-    std::vector<std::string> doubts;
-    return config::backends_of(config::parse_tree(yaml, "node.yaml", {}, doubts).value());
-  }
+  std::vector<config::Backend> entries(const std::string& yaml) { return test::parse_entries(yaml).value(); }
   Backends make(config::NodeConfig config) { return Backends::make(config, client_, pool_); }
   static std::string name(const Place* place) { return place == nullptr ? "none" : place->name; }
 
@@ -69,16 +67,18 @@ TEST_F(BackendsTest, StocksTwoSectionsGoBeforeTheCommonOne) {
   EXPECT_EQ(name(backends.for_tag(app_, TagName::parse("v2").value())), "~both");
 }
 
-TEST_F(BackendsTest, AnEntryThatCannotBeUsedStillTakesWhatIsItsOwn) {
-  config::NodeConfig config;
-  config.backends = entries(R"(
+TEST_F(BackendsTest, EveryEntryThatCannotBeUsedIsNamed) {
+  const std::string errors = test::errors_in_entries(R"(
 - {namespace: library/.*, backend: {azure: {container: images}}}
-- {namespace: .*, name: rest, backend: {testfs: {addr: "a:1"}}}
+- {namespace: '*', backend: {testfs: {addr: "a:1"}}}
+- {namespace: a, backend: {testfs: {addr: a}}}
+- {namespace: .*, backend: {testfs: {addr: "a:1"}}}
+- {namespace: ^team/, backend: {testfs: {addr: "b:1"}}}
 )");
-  EXPECT_EQ(config.backends[0].wrong.size(), 1U);
-  const Backends backends = make(std::move(config));
-  EXPECT_EQ(name(backends.for_blobs("library/x")), "azure");
-  EXPECT_EQ(name(backends.for_blobs("x")), "~rest");
+  for (const char* part :
+       {":2: backend entry has the unknown backend type", ":3: backend entry has an invalid namespace",
+        ":4: backend entry has an invalid address", ":6: backend entry gets no repository"})
+    EXPECT_TRUE(errors.contains(part)) << errors;
 }
 
 // As the seeds have them: one cluster for both.
@@ -99,13 +99,11 @@ TEST_F(BackendsTest, RedisBlobKeepsBlobsAndRedisTagTags) {
 TEST_F(BackendsTest, ARedisPrintsAsItWasWrittenAndNoPassword) {
   const auto redis =
       entries("[{namespace: .*, backend: {redis_blob: {redis: {addr: 'a:1'}, password: word, tls: true, ttl: 30d}}}]");
-  EXPECT_TRUE(redis[0].wrong.empty());
   config::Tree tree;
   tree.at_path("backends") = config::tree_of(redis);
   const std::string printed = config::to_yaml(tree);
   EXPECT_FALSE(printed.contains("word\n")) << printed;
-  std::vector<std::string> doubts;
-  auto again = config::backends_of(*config::parse_tree(printed, "printed", {}, doubts).value().find("backends"));
+  auto again = config::backends_of(*config::parse_tree(printed, "printed", {}).value().find("backends")).value();
   ASSERT_EQ(again.size(), 1U) << printed;
   auto& settings = std::get<config::RedisBackend>(again[0].settings);
   EXPECT_EQ(settings.password.text, "***");
@@ -120,21 +118,20 @@ TEST_F(BackendsTest, WhatAnEntrySaysOfItsConnectionsPrintsAsItWasWritten) {
   concurrency: 3
   allow_redirect: [store.internal, 10.0.0.0/8]
 )");
-  EXPECT_TRUE(read[0].wrong.empty());
   EXPECT_TRUE(read[0].ignored.empty());
   EXPECT_EQ(read[0].concurrency, 3U);
   config::Tree tree;
   tree.at_path("backends") = config::tree_of(read);
-  std::vector<std::string> doubts;
-  const auto printed = config::parse_tree(config::to_yaml(tree), "printed", {}, doubts).value();
-  EXPECT_EQ(config::backends_of(*printed.find("backends")), read);
+  const auto printed = config::parse_tree(config::to_yaml(tree), "printed", {}).value();
+  EXPECT_EQ(config::backends_of(*printed.find("backends")).value(), read);
   for (const char* wrong : {"concurrency: 0", "concurrency: many", "concurrency: 257", "allow_redirect: [10.0.0.0/40]",
                             "allow_redirect: ['http://a/']"}) {
-    const auto refused = entries(fmt::format("[{{namespace: .*, backend: {{testfs: {{addr: 'a:1'}}}}, {}}}]", wrong));
-    EXPECT_EQ(refused[0].wrong.size(), 1U) << wrong;
+    EXPECT_FALSE(
+        test::parse_entries(fmt::format("[{{namespace: .*, backend: {{testfs: {{addr: 'a:1'}}}}, {}}}]", wrong)))
+        << wrong;
   }
   const auto one = entries("[{namespace: .*, backend: {testfs: {addr: 'a:1'}}, allow_redirect: 10.0.0.0/8}]");
-  EXPECT_TRUE(one[0].wrong.empty()) << "a list of one needs no brackets";
+  EXPECT_EQ(one[0].allow_redirect.size(), 1U) << "a list of one needs no brackets";
 }
 
 TEST_F(BackendsTest, WhatARedisCannotDoIsSaid) {
@@ -144,9 +141,7 @@ TEST_F(BackendsTest, WhatARedisCannotDoIsSaid) {
                             "{redis: {addr: 'a:1'}, name_path: docker_tag}", "{redis: {addr: 'a:1'}, username: a}",
                             "{redis: {addr: 'a:1'}, password: a, password_file: b}",
                             "{redis_cluster: {addrs: ['a:1'], max_redirects: x}}"}) {
-    const auto made = entries(fmt::format("[{{namespace: .*, backend: {{redis_blob: {}}}}}]", redis));
-    EXPECT_FALSE(made[0].wrong.empty()) << redis;
-    EXPECT_TRUE(std::holds_alternative<std::monostate>(made[0].settings)) << redis;
+    EXPECT_FALSE(test::parse_entries(fmt::format("[{{namespace: .*, backend: {{redis_blob: {}}}}}]", redis))) << redis;
   }
 }
 

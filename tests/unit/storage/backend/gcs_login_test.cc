@@ -31,7 +31,6 @@ using namespace std::chrono_literals;
 using ::testing::Each;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
-using ::testing::IsEmpty;
 using ::testing::Not;
 
 const auto kNoVariables = [](const std::string&) { return std::optional<std::string>(); };
@@ -307,9 +306,8 @@ TEST(GcsSettings, WantALoginUnlessTheServiceIsAnEmulator) {
   EXPECT_TRUE(Gcs::options_of({.bucket = "b", .endpoint = "http://127.0.0.1:1"}, kNoVariables));
 }
 
-std::vector<config::Backend> entries_of(const std::string& yaml) {
-  std::vector<std::string> doubts;
-  config::Tree tree = config::parse_tree(yaml, "node.yaml", {}, doubts).value();
+Result<std::vector<config::Backend>> entries_of(const std::string& yaml) {
+  config::Tree tree = config::parse_tree(yaml, "node.yaml", {}).value();
   config::take_stock_names(tree, config::Role::kNode);
   return config::backends_of(*tree.find("backends"));
 }
@@ -321,8 +319,8 @@ backends:
   backend:
     gcs: {username: u, location: eu, bucket: images, root_directory: /root, upload_part_size: 16MB, buffer_guard: 10MB}
 auth: {gcs: {u: {gcs: {access_blob: hidden}}}}
-)");
-  ASSERT_THAT(entries[0].wrong, IsEmpty());
+)")
+                           .value();
   EXPECT_THAT(entries[0].ignored, ElementsAre(HasSubstr("location of the gcs backend is ignored"),
                                               HasSubstr("buffer_guard of the gcs backend is ignored")));
   EXPECT_EQ(entries[0].name, "gcs:images/root");
@@ -337,7 +335,7 @@ auth: {gcs: {u: {gcs: {access_blob: hidden}}}}
 TEST(GcsSettings, SayWhatIsMissingOrNotInThisVersion) {
   const auto wrong = [](const std::string& settings) {
     const auto entries = entries_of("backends: [{namespace: .*, backend: {gcs: {" + settings + "}}}]");
-    return fmt::format("{}", fmt::join(entries[0].wrong, "\n"));
+    return entries ? "" : entries.error().detail;
   };
   EXPECT_EQ(wrong("bucket: b, access_file: key.json, credentials: key"), "");
   EXPECT_EQ(wrong("bucket: b, endpoint: 'http://127.0.0.1:4443'"), "");

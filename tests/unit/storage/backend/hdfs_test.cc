@@ -10,6 +10,7 @@
 #include "config/tree.h"
 #include "tests/unit/clocks.h"
 #include "tests/unit/src/net/tls_server.h"
+#include "tests/unit/storage/backend/entries.h"
 #include "tests/unit/storage/backend/hdfs_server.h"
 
 namespace kraken::backend {
@@ -209,8 +210,6 @@ TEST_F(HdfsFaults, ATokenIsReadAnewAndNeverSaid) {
   EXPECT_THAT(error.detail, AllOf(HasSubstr("delegation=***"), Not(HasSubstr("a-wrong-token"))));
   ASSERT_TRUE(file::replace(settings.delegation_token, "good-token\n"));
   EXPECT_TRUE(run(hdfs->put("a", "x")));
-  settings.namenodes = {"namenode.example.com:9870"};
-  EXPECT_THAT(Hdfs::options_of(settings).error().detail, HasSubstr("set `https`"));
 }
 
 TEST_F(HdfsTest, ANameNodeWithTlsSendsToNobodyWithout) {
@@ -248,29 +247,23 @@ TEST_F(HdfsTest, WhoeverIsNoWebHdfsIsNotAskedForWhatIsMissing) {
   EXPECT_THAT(error.detail, HasSubstr("9870"));
 }
 
-config::Backend configured(const std::string& yaml) {
-  std::vector<std::string> doubts;
-  const auto none = [](const std::string&) { return std::optional<std::string>(); };
-  return config::backends_of(config::parse_tree(yaml, "node.yaml", none, doubts).value()).at(0);
-}
+config::Backend configured(const std::string& yaml) { return test::parse_entries(yaml).value().at(0); }
 
 TEST(HdfsSettings, StocksSectionIsTakenAsItIs) {
   const config::Backend entry = configured(
       "[{namespace: .*, backend: {hdfs: {namenodes: ['one:9870', 'two:9870'], username: kraken, list_concurrency: 16, "
       "root_directory: /infra/dockerRegistry/, upload_directory: _uploads, webhdfs: {buffer_size: 64MB}}}}]");
-  EXPECT_THAT(entry.wrong, IsEmpty());
   EXPECT_THAT(entry.ignored, SizeIs(2));
   EXPECT_EQ(entry.name, "hdfs:one:9870/infra/dockerRegistry");
   EXPECT_TRUE(entry.keeps_blobs() && entry.keeps_tags());
-  EXPECT_THAT(configured("[{namespace: .*, backend: {hdfs: {}}}]").wrong, ElementsAre(HasSubstr("`namenodes`")));
+  EXPECT_THAT(test::errors_in_entries("[{namespace: .*, backend: {hdfs: {}}}]"), HasSubstr("`namenodes`"));
 }
 
-TEST(HdfsSettings, PlainNamesKeepNoTagsAndSaySo) {
+TEST(HdfsSettings, PlainNamesKeepNoTags) {
   const config::Backend entry =
       configured("[{namespace: .*, backend: {hdfs: {namenodes: ['one:9870']}, name_path: identity}}]");
   EXPECT_TRUE(entry.keeps_blobs());
   EXPECT_FALSE(entry.keeps_tags());
-  EXPECT_THAT(entry.ignored, ElementsAre(HasSubstr("HDFS paths cannot contain the colon")));
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
 #include "storage/backend/factory.h"
+#include "tests/unit/storage/backend/entries.h"
 
 namespace kraken::backend {
 namespace {
@@ -45,12 +46,11 @@ class HttpFilesTest : public ::testing::Test {
     ASSERT_TRUE(server_->listen("127.0.0.1", 0));
     backend_ = made(fmt::format("http://127.0.0.1:{}/files/%s?key=hidden", server_->port())).value();
   }
-  static config::Backend entry(const std::string& url) {
-    std::vector<std::string> doubts;
-    const std::string yaml = fmt::format(
+  static std::string yaml_of(const std::string& url) {
+    return fmt::format(
         "[{{namespace: .*, backend: {{http: {{download_url: '{}', download_backoff: {{enabled: true}}}}}}}}]", url);
-    return config::backends_of(config::parse_tree(yaml, "node.yaml", {}, doubts).value()).at(0);
   }
+  static config::Backend entry(const std::string& url) { return test::parse_entries(yaml_of(url)).value().at(0); }
   Result<std::unique_ptr<Backend>> made(const std::string& url) { return make_backend(entry(url), {client_, pool_}); }
 
   template <class T>
@@ -117,7 +117,6 @@ TEST_F(HttpFilesTest, ARedirectIsFollowed) {
 
 TEST_F(HttpFilesTest, ItIsOnlyReadAndKeepsBlobsAlone) {
   const config::Backend read = entry("https://files.example/%s?key=hidden");
-  EXPECT_THAT(read.wrong, ::testing::IsEmpty());
   EXPECT_EQ(read.name, "http:files.example/%s");
   EXPECT_TRUE(read.keeps_blobs());
   EXPECT_FALSE(read.keeps_tags());
@@ -131,9 +130,9 @@ TEST_F(HttpFilesTest, ItIsOnlyReadAndKeepsBlobsAlone) {
 TEST_F(HttpFilesTest, AnAddressNeedsOnePlaceForTheDigest) {
   for (const char* url : {"", "http://h/", "http://h/%s/%s", "http://h/%20/%s", "http://h/%d", "h/%s", "ftp://h/%s",
                           "http://u:hidden@h/%s"}) {
-    const config::Backend read = entry(url);
-    EXPECT_FALSE(read.wrong.empty()) << url;
-    EXPECT_THAT(read.name + fmt::format("{}", fmt::join(read.wrong, "")), Not(HasSubstr("hidden")));
+    const std::string errors = test::errors_in_entries(yaml_of(url));
+    EXPECT_NE(errors, "") << url;
+    EXPECT_THAT(errors, Not(HasSubstr("hidden")));
   }
   for (const char* url : {"http://%s/x", "http://h:port/%s?key=hidden"}) {
     const auto refused = made(url);

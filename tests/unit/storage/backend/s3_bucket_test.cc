@@ -6,6 +6,7 @@
 
 #include "config/tree.h"
 #include "storage/backend/s3/s3.h"
+#include "tests/unit/storage/backend/entries.h"
 
 namespace kraken::backend {
 namespace {
@@ -56,16 +57,13 @@ TEST(S3Settings, TakeTheCredentialsFromTheEnvironmentWhereTheyHaveNone) {
 }
 
 TEST(S3Settings, AreStocksAndNoSecretIsPrinted) {
-  std::vector<std::string> doubts;
-  const auto entries = config::backends_of(config::parse_tree(R"(
+  const auto entries = test::parse_entries(R"(
 - namespace: .*
   backend:
     s3: {username: u, region: eu-west-1, bucket: images, root_directory: /root, upload_part_size: 16MB, upload_concurrency: 0,
          buffer_guard: 10MB, aws_access_key_id: id, aws_secret_access_key: hidden1, aws_session_token: hidden2}
-)",
-                                                              "node.yaml", {}, doubts)
-                                               .value());
-  ASSERT_THAT(entries[0].wrong, ::testing::IsEmpty());
+)")
+                           .value();
   EXPECT_THAT(entries[0].ignored, ::testing::ElementsAre(HasSubstr("buffer_guard of the s3 backend is ignored")));
   EXPECT_EQ(entries[0].name, "s3:aws/images/root");
   const auto& settings = std::get<config::S3Backend>(entries[0].settings);

@@ -12,6 +12,7 @@
 #include "src/base/file.h"
 #include "src/net/loop.h"
 #include "storage/backend/text_download.h"
+#include "tests/unit/storage/backend/entries.h"
 #include "tests/unit/temporary_folder.h"
 
 namespace kraken::backend {
@@ -175,26 +176,24 @@ TEST_F(ShadowTest, ADeletedTagGoesFromWhoeverDeletes) {
   EXPECT_THAT(shadow_.objects, IsEmpty());
 }
 
-std::vector<config::Backend> entries(const std::string& shadow) {
-  std::vector<std::string> doubts;
+Result<std::vector<config::Backend>> entries(const std::string& shadow) {
   const std::string yaml = fmt::format("[{{namespace: .*, backend: {{shadow: {}}}}}]", shadow);
-  return config::backends_of(config::parse_tree(yaml, "node.yaml", {}, doubts).value());
+  return test::parse_entries(yaml);
 }
 
 TEST(ShadowSettings, NestAndPrintAsTheyWereWritten) {
   const auto read = entries(
-      "{active_backend: {testfs: {addr: 'a:1', root: r}, name_path: docker_tag}, "
-      "shadow_backend: {sql: {dialect: sqlite3, connection_string: /x.db}}}");
-  ASSERT_THAT(read[0].wrong, IsEmpty());
+                        "{active_backend: {testfs: {addr: 'a:1', root: r}, name_path: docker_tag}, "
+                        "shadow_backend: {sql: {dialect: sqlite3, connection_string: /x.db}}}")
+                        .value();
   EXPECT_EQ(read[0].name, "shadow:testfs:a:1/r+sql:sqlite3//x.db");
   EXPECT_TRUE(read[0].keeps_tags());
   EXPECT_FALSE(read[0].keeps_blobs());
   config::Tree printed;
   printed.at_path("backends") = config::tree_of(read);
   EXPECT_THAT(config::to_yaml(printed), HasSubstr("docker_tag"));
-  std::vector<std::string> doubts;
-  const auto again = config::parse_tree(config::to_yaml(printed), "printed", {}, doubts).value();
-  auto same = config::backends_of(*again.find("backends"));
+  const auto again = config::parse_tree(config::to_yaml(printed), "printed", {}).value();
+  auto same = config::backends_of(*again.find("backends")).value();
   config::Backend& sql = std::get<config::ShadowBackend>(same[0].settings).sides[1];
   EXPECT_EQ(std::get<config::SqlBackend>(sql.settings).connection_string.text, "***");
   sql = std::get<config::ShadowBackend>(read[0].settings).sides[1];
@@ -204,12 +203,12 @@ TEST(ShadowSettings, NestAndPrintAsTheyWereWritten) {
 TEST(ShadowSettings, NeedTwoBackendsThatKeepTheSame) {
   for (const char* wrong :
        {"{}", "{active_backend: {testfs: {addr: 'a:1'}}}",
-        "{active_backend: {testfs: {}}, shadow_backend: {testfs: {addr: b}}}",
-        "{active_backend: {testfs: {addr: a}}, shadow_backend: {azure: {bucket: b}}}",
-        "{active_backend: {testfs: {addr: a}}, shadow_backend: x}",
+        "{active_backend: {testfs: {}}, shadow_backend: {testfs: {addr: 'b:1'}}}",
+        "{active_backend: {testfs: {addr: 'a:1'}}, shadow_backend: {azure: {bucket: b}}}",
+        "{active_backend: {testfs: {addr: 'a:1'}}, shadow_backend: x}",
         "{active_backend: {http: {download_url: 'http://h/%s'}}, shadow_backend: {sql: {dialect: sqlite3, "
         "connection_string: x}}}"})
-    EXPECT_FALSE(entries(wrong)[0].wrong.empty()) << wrong;
+    EXPECT_FALSE(entries(wrong)) << wrong;
 }
 
 }  // namespace

@@ -16,6 +16,7 @@
 #include "storage/backend/factory.h"
 #include "storage/backend/sql/sql_mysql.h"
 #include "storage/backend/sql/sql_sqlite.h"
+#include "tests/unit/storage/backend/entries.h"
 #include "tests/unit/storage/backend/mysql_server.h"
 
 namespace kraken::backend {
@@ -47,17 +48,13 @@ class SqlTest : public ::testing::Test {
   }
   Result<std::string> value(Backend& backend, const std::string& key) { return run(backend.read_small(key, 100)); }
 
-  static std::vector<config::Backend> entries(const std::string& yaml) {
-    std::vector<std::string> doubts;
-    return config::backends_of(config::parse_tree(yaml, "node.yaml", {}, doubts).value());
-  }
+  static std::vector<config::Backend> entries(const std::string& yaml) { return test::parse_entries(yaml).value(); }
   /// As a node has it.
   Result<std::unique_ptr<Backend>> made(const std::string& dialect, const std::string& connection_string,
                                         const std::string& more = "") {
     const auto read =
         entries(fmt::format("[{{namespace: .*, backend: {{sql: {{dialect: {}, connection_string: '{}'{}}}}}}}]",
                             dialect, connection_string, more));
-    EXPECT_THAT(read[0].wrong, ::testing::IsEmpty());
     return make_backend(read[0], {client_, files_});
   }
 
@@ -187,13 +184,14 @@ TEST_F(SqlTest, APasswordIsNeverShown) {
 
   const auto read = entries(R"(
 - {namespace: .*, backend: {sql: {dialect: mysql, connection_string: 'u:hidden1@tcp(db:3306)/kraken?a=b', user: v, password: hidden2}}}
-- {namespace: .*, backend: {sql: {dialect: mysql, connection_string: 'u:hidden3@tcp(db:3307/kraken'}}}
 )");
+  const std::string errors = test::errors_in_entries(
+      "[{namespace: .*, backend: {sql: {dialect: mysql, connection_string: 'u:hidden3@tcp(db:3307/kraken'}}}]");
   EXPECT_EQ(read[0].name, "sql:mysql/db/kraken");
-  EXPECT_FALSE(read[1].wrong.empty());
+  EXPECT_NE(errors, "");
   config::Tree file;
   file.at_path("backends") = config::tree_of(read);
-  const std::string shown = config::to_yaml(file) + read[1].name + read[1].wrong.at(0);
+  const std::string shown = config::to_yaml(file) + errors;
   EXPECT_THAT(shown, HasSubstr("***"));
   EXPECT_THAT(shown, Not(HasSubstr("hidden")));
 }
@@ -222,7 +220,7 @@ TEST_F(SqlTest, OnlyTagsAreKept) {
   for (const char* wrong :
        {"{}", "{dialect: mysql}", "{dialect: postgres, connection_string: x}",
         "{dialect: sqlite3, connection_string: ':memory:'}", "{dialect: sqlite3, connection_string: x, password: y}"})
-    EXPECT_FALSE(entries(fmt::format("[{{namespace: .*, backend: {{sql: {}}}}}]", wrong))[0].wrong.empty()) << wrong;
+    EXPECT_FALSE(test::parse_entries(fmt::format("[{{namespace: .*, backend: {{sql: {}}}}}]", wrong))) << wrong;
 }
 
 TEST_F(SqlTest, ConnectionsLeaveAPrimaryThatIsDemotedOrHangs) {

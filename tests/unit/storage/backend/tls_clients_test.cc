@@ -13,6 +13,7 @@
 #include "src/net/loop.h"
 #include "storage/backend/factory.h"
 #include "tests/unit/src/net/tls_server.h"
+#include "tests/unit/storage/backend/entries.h"
 #include "tests/unit/temporary_folder.h"
 
 namespace kraken::backend {
@@ -71,13 +72,11 @@ class CertificatesTest : public ::testing::Test {
   config::Backend entry(std::string yaml) {
     for (const auto& [mark, text] : {std::pair("%F", folder_.path().string()), {"%P", std::to_string(server_.port())}})
       for (auto at = yaml.find(mark); at != std::string::npos; at = yaml.find(mark)) yaml.replace(at, 2, text);
-    std::vector<std::string> doubts;
-    return config::backends_of(config::parse_tree("[" + yaml + "]", "node.yaml", {}, doubts).value()).at(0);
+    return test::parse_entries("[" + yaml + "]").value().at(0);
   }
   /// "": it answers.
   std::string said(const std::string& yaml) {
     const config::Backend read = entry(yaml);
-    if (!read.wrong.empty()) return read.wrong.front();
     const auto made = make_backend(read, {client_, pool_});
     if (!made) return made.error().detail;
     const auto found = net::block_on(loops_.at(0).executor(), (*made)->stat("a/manifests/v1"));
@@ -120,7 +119,7 @@ TEST_F(CertificatesTest, ARegistrysFilesAreTakenAsStockWritesThem) {
 }
 
 TEST_F(CertificatesTest, WhomAServiceNamesIsShownNone) {
-  const auto clients = tls_clients(entry("{namespace: .*, backend: {testfs: {addr: 'a:1'}}, tls: {ca: %F/ca.pem, cert: "
+  const auto clients = tls_clients(entry("{namespace: .*, backend: {s3: {bucket: b}}, tls: {ca: %F/ca.pem, cert: "
                                          "%F/cert.pem, key: %F/key.pem}}")
                                        .tls,
                                    {})
@@ -138,12 +137,11 @@ TEST_F(CertificatesTest, WhomAServiceNamesIsShownNone) {
 }
 
 TEST_F(CertificatesTest, WhatCannotBeMeantIsSaid) {
-  const auto wrong = [this](const std::string& tls) {
-    const config::Backend read = entry(
-        "{namespace: .*, backend: {registry_blob: {address: a, security: {tls: {client: "
+  const auto wrong = [](const std::string& tls) {
+    return test::errors_in_entries(
+        "[{namespace: .*, backend: {registry_blob: {address: a, security: {tls: {client: "
         "{cert: {path: c}}}}}}, tls: " +
-        tls + "}");
-    return fmt::format("{}", fmt::join(read.wrong, "\n"));
+        tls + "}]");
   };
   EXPECT_THAT(wrong("{ca: a}"), IsEmpty());
   EXPECT_THAT(wrong("{cert: a}"), HasSubstr("remove one"));
@@ -151,9 +149,8 @@ TEST_F(CertificatesTest, WhatCannotBeMeantIsSaid) {
   EXPECT_THAT(wrong("{certificate: a}"),
               HasSubstr("tls key \"certificate\"; tls takes the file paths `ca`, `cert` and `key`"));
   EXPECT_THAT(wrong("a"), HasSubstr("has an invalid `tls`"));
-  const config::Backend testfs = entry("{namespace: .*, backend: {testfs: {addr: 'a:1'}}, tls: {ca: a}}");
-  EXPECT_THAT(testfs.wrong, IsEmpty());
-  EXPECT_THAT(testfs.ignored, ::testing::ElementsAre(HasSubstr("the testfs backend does not use TLS")));
+  EXPECT_THAT(test::errors_in_entries("[{namespace: .*, backend: {testfs: {addr: 'a:1'}}, tls: {ca: a}}]"),
+              HasSubstr("the testfs backend does not use TLS"));
 }
 
 }  // namespace

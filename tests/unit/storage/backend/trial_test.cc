@@ -6,8 +6,8 @@
 
 #include <fstream>
 
-#include "config/tree.h"
 #include "http/client.h"
+#include "tests/unit/storage/backend/entries.h"
 #include "tests/unit/storage/backend/hdfs_server.h"
 #include "tests/unit/storage/backend/testfs_server.h"
 
@@ -24,9 +24,8 @@ class TrialTest : public ::testing::Test {
   ~TrialTest() override { loops_.stop(); }
 
   static config::Backend entry(const std::string& backend) {
-    std::vector<std::string> doubts;
     const std::string yaml = fmt::format("[{{namespace: .*, backend: {}}}]", backend);
-    return config::backends_of(config::parse_tree(yaml, "node.yaml", {}, doubts).value()).at(0);
+    return test::parse_entries(yaml).value().at(0);
   }
   /// "good", or what it failed at.
   std::string tried(const config::NodeConfig& config) {
