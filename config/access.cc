@@ -19,7 +19,7 @@ Result<> check_pattern(const std::string& text) {
 
 Result<> check_subject(const std::string& text) {
   if (text == "anyone" || text == "group:agents" || text == "group:users") return {};
-  // Which groups there are depends on `access.issuers`: load.cc looks at both.
+  // Which groups there are depends on `access.issuers`: exposure.cc looks at both.
   for (const std::string_view kind : {"user:", "agent:", "robot:", "group:"})
     if (text.starts_with(kind) && text.size() > kind.size()) return {};
   return fail(

@@ -48,6 +48,7 @@ struct Issuer {
 };
 
 struct Access {
+  bool open = false;     // other hosts may do everything without a login
   bool enabled = false;  // also without any of the next three: users and rights are the cluster's own
   std::string htpasswd;
   std::vector<AccessRule> rules;
@@ -57,8 +58,10 @@ struct Access {
     std::string file;
     bool required = false;
   } audit;
+  /// No YAML key: there are logins although none of `enabled`, `htpasswd`, `rules` and `issuers` was set (exposure.h).
+  bool is_implied = false;
 
-  /// Without any of it everybody may do everything, as before there was this section.
+  /// Whether there are logins.
   bool is_on() const { return enabled || !htpasswd.empty() || !rules.empty() || !issuers.empty(); }
 };
 

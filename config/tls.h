@@ -27,6 +27,7 @@ struct Tls {
   std::vector<std::string> cas;
   End server;
   End client;
+  bool is_generated = false;  // no YAML key: the node itself fills `dir` (exposure.h)
 
   bool has_certificate() const { return !dir.empty() || !server.cert.path.empty(); }
   /// With the files of `dir` where no others are named. `role` is what they are called there: "node", "agent".
