@@ -65,7 +65,7 @@ bool Directory::is_about(std::string_view name, const std::string& subject) {
 }
 
 Result<> Directory::take(std::string_view name, const std::string& value) {
-  if (name == kOnlyRules) {
+  if (name == metadata::kOnlyRules.prefix) {
     has_only_rules_ = true;
     return {};
   }
@@ -104,6 +104,32 @@ Directory Directory::of(const Settings& settings) {
   }
   out.state_ = Digest::of(all).hex();
   return out;
+}
+
+std::map<std::string, std::string> settings_of_rules(const std::vector<config::AccessRule>& rules) {
+  std::map<std::string, std::string> out;
+  for (const config::AccessRule& one : rules) out.emplace(Directory::rule(one).value(), Directory::text_of(one.may));
+  return out;
+}
+
+net::Task<> store_first_rules(metadata::Settings settings, std::vector<config::AccessRule> rules) {
+  constexpr std::uint64_t kIfAbsent = 0;
+  KR_CO_TRY(const auto earlier, co_await settings.get(metadata::kOnlyRules.of()));
+  if (earlier.exists()) co_return Result<>();
+  std::vector<std::string> added;
+  for (const auto& [name, permissions] : settings_of_rules(rules)) {
+    KR_CO_TRY(const bool is_added, co_await settings.put_text(name, permissions, kIfAbsent));
+    if (is_added) added.push_back(name);
+  }
+  KR_CO_TRY(const bool is_first, co_await settings.put(metadata::kOnlyRules.of(), "", kIfAbsent));
+  if (is_first) co_return Result<>();
+  // A rule that this node added after another had finished was revoked in between.
+  KR_CO_TRY(const auto finished, co_await settings.get(metadata::kOnlyRules.of()));
+  for (const std::string& name : added) {
+    KR_CO_TRY(const auto row, co_await settings.get(name));
+    if (row.revision > finished.revision) KR_CO_CHECK(co_await settings.erase(name, row.revision));
+  }
+  co_return Result<>();
 }
 
 }  // namespace kraken::access

@@ -3,6 +3,7 @@
 // and `grant` write. Each is a setting that all nodes know (src/metadata/setting_kinds.h), named and read here.
 // Threads: constant once made.
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -10,14 +11,13 @@
 #include "config/access.h"
 #include "src/access/htpasswd.h"
 #include "src/access/rules.h"
-#include "src/metadata/setting_kinds.h"
+#include "src/metadata/settings.h"
 #include "src/net/trust.h"
 
 namespace kraken::access {
 
 class Directory {
  public:
-  static constexpr std::string_view kOnlyRules = metadata::kOnlyRules.prefix;
   using Settings = std::vector<metadata::Setting>;  // those below metadata::kRightsPrefix
 
   /// Nothing is known yet: nobody has a right by default.
@@ -38,6 +38,7 @@ class Directory {
   const Groups& groups() const { return groups_; }
   const std::vector<config::AccessRule>& rules() const { return rules_; }
   const net::Revocations& revocations() const { return revocations_; }
+  /// Whether the cluster's first rules are among `rules`, or were revoked.
   bool has_only_rules() const { return has_only_rules_; }
   /// The same on two nodes that know the same.
   const std::string& state() const { return state_; }
@@ -52,5 +53,12 @@ class Directory {
   bool has_only_rules_ = true;
   std::string state_;
 };
+
+/// The names and values of the settings that hold these rules. REQUIRES: each has one pattern and one subject.
+std::map<std::string, std::string> settings_of_rules(const std::vector<config::AccessRule>& rules);
+
+/// Stores the rules as grants, unless the cluster has had its first rules. Nodes may call it at the same time, and
+/// repeat it after a failure.
+net::Task<> store_first_rules(metadata::Settings settings, std::vector<config::AccessRule> rules);
 
 }  // namespace kraken::access

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "config/issuers.h"
 #include "src/base/log.h"
 #include "src/core/agent_policy.h"
 #include "src/core/base64.h"
@@ -92,6 +91,10 @@ bool checks_pull_secrets(const Operation& operation) {
   return operation.subject.kind == http::Subject::Kind::kAgent && operation.headers.has(kPassthroughHeader);
 }
 
+bool is_for_client(const Operation& operation) {
+  return operation.headers.has(kSubjectHeader) && operation.headers.first(kSubjectHeader) != kNode;
+}
+
 Gate::Gate(std::shared_ptr<const net::Certificates> certificates, net::FilePool& pool)
     : certificates_(std::move(certificates)),
       authenticator_(certificates_, pool),
@@ -102,23 +105,19 @@ Result<std::shared_ptr<Gate>> Gate::open(const config::Access& access,
   if (certificates->identity().find("/node/") == std::string::npos)
     return fail(Code::kInvalidArgument,
                 "access control requires a node certificate to authenticate nodes and sign tokens; create one with "
-                "`kraken cert issue node`");
+                "`kraken cert issue node`, and set tls.dir");
   std::shared_ptr<Gate> gate(new Gate(std::move(certificates), pool));
   KR_CHECK(gate->take(access));
   return gate;
 }
 
 Result<> Gate::take(const config::Access& access) {
-  if (!access.is_on())
-    return fail(Code::kInvalidArgument,
-                "cannot disable access control on a running node; restart the node to apply the change");
   KR_TRY(Htpasswd users, read_users(access));
   const std::scoped_lock changing(changing_);
   KR_TRY(Policy next, make_policy(access));
   KR_CHECK(authenticator_.issuers().take(access.issuers));
   log::info("access.rules", "rules={} users={}", access.rules.size(), users.size());
-  for (const std::string& warning : config::issuer_warnings(access.issuers))
-    log::warn("access.open_issuer", "what=\"{}\"", warning);
+  if (!access.rules.empty()) first_rules_.emplace();
   file_ = std::move(users);
   file_error_.clear();
   publish(std::move(next));
@@ -139,10 +138,30 @@ void Gate::share(Directory directory) {
   publish(*std::move(next));
 }
 
+void Gate::set_first_rules(std::vector<config::AccessRule> rules) {
+  const std::scoped_lock changing(changing_);
+  if (!first_rules_) first_rules_ = std::move(rules);
+}
+
+std::vector<config::AccessRule> Gate::first_rules() const {
+  const std::scoped_lock changing(changing_);
+  return first_rules_.value_or(std::vector<config::AccessRule>());
+}
+
+net::Task<> Gate::store_first_rules(metadata::Settings settings) const {
+  std::optional<std::vector<config::AccessRule>> rules;
+  {
+    const std::scoped_lock changing(changing_);
+    rules = first_rules_;
+  }
+  if (!rules) co_return not_loaded();
+  co_return co_await access::store_first_rules(settings, *std::move(rules));
+}
+
 Result<Gate::Policy> Gate::make_policy(const config::Access& access) const {
   auto all = access.rules;
+  if (all.empty() && first_rules_ && !directory_.has_only_rules()) all = *first_rules_;
   all.insert(all.end(), directory_.rules().begin(), directory_.rules().end());
-  if (all.empty() && !directory_.has_only_rules()) all = rules_without_any();
   KR_TRY(Rules rules, Rules::make(std::move(all), directory_.groups(), access.issuers));
   rules.own_rules_of = std::bind_front(&Robots::rules_of, &authenticator_.robots());
   return Policy{.config = access, .rules = std::move(rules), .shared_state = directory_.state()};
@@ -306,8 +325,7 @@ net::Task<http::Refusal> Gate::judge(Operation& operation, Source source) {
   Caller caller = authenticator_.by_certificate(operation.way);
   const bool by_node = caller.subject.starts_with("node:");
   if (by_node && operation.headers.has(kSubjectHeader)) {  // forwarded: the first node has authorized and audited it
-    if (operation.headers.first(kSubjectHeader) != kNode)
-      restrict_to(operation, {current, &current->rules}, read_caller(operation));
+    if (is_for_client(operation)) restrict_to(operation, {current, &current->rules}, read_caller(operation));
     co_return std::nullopt;
   }
 

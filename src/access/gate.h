@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -25,6 +26,9 @@ Result<> check_files(const config::Access& access);
 
 /// Whether the caller is an agent that checks its own clients' pull secrets.
 bool checks_pull_secrets(const http::Operation& operation);
+
+/// Whether a node has forwarded the request for a client. REQUIRES: it comes from a node.
+bool is_for_client(const http::Operation& operation);
 
 class Gate {
  public:
@@ -75,6 +79,12 @@ class Gate {
   Result<> take(const config::Access& access);
   /// Applies the users, permissions and revocations that are stored in the cluster.
   void share(Directory directory);
+  /// The rules that the cluster starts with, which apply until they are stored. Precedes `share`. A configuration with
+  /// rules of its own ends them for good.
+  void set_first_rules(std::vector<config::AccessRule> rules);
+  std::vector<config::AccessRule> first_rules() const;
+  /// Must precede any other change of the stored rules. kUnavailable until the first rules are known.
+  net::Task<> store_first_rules(metadata::Settings settings) const;
   /// Reads the users file again, keeping the previous users if it is invalid, and probes the audit log. Blocks.
   void refresh();
   /// Refreshes every ten seconds until cancelled.
@@ -82,7 +92,6 @@ class Gate {
 
   /// Directory::state of what was shared; "" before that.
   std::string shared_state() const { return policy()->shared_state; }
-  bool has_rules_of_its_own() const { return !policy()->config.rules.empty(); }
   bool is_in_users_file(const std::string& user) const;
   Explanation explain(const std::string& subject, http::Verb verb, const std::string& repository) const;
   /// For `kraken status`; "" if there is none.
@@ -111,10 +120,11 @@ class Gate {
   Authenticator authenticator_;
   Audit audit_;
 
-  mutable std::mutex changing_;  // guards the next three; taken before mutex_
+  mutable std::mutex changing_;  // guards the next four; taken before mutex_
   Htpasswd file_;
   std::string file_error_;
   Directory directory_;
+  std::optional<std::vector<config::AccessRule>> first_rules_;  // none: not known yet
 
   mutable std::mutex mutex_;
   std::shared_ptr<const Policy> policy_;

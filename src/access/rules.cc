@@ -52,9 +52,8 @@ std::string_view group_of(std::string_view subject) {
 
 }  // namespace
 
-std::vector<config::AccessRule> rules_without_any() {
-  return {{.repositories = {"**"}, .to = {"group:users"}, .may = {"push", "overwrite"}},
-          {.repositories = {"**"}, .to = {"group:agents"}, .may = {"pull"}}};
+std::vector<config::AccessRule> rules_of_new_cluster() {
+  return {{.repositories = {"**"}, .to = {"group:agents"}, .may = {"pull"}}};
 }
 
 std::string_view name_of(Verb verb) { return kVerbs.at(static_cast<std::size_t>(verb)).second; }

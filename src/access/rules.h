@@ -24,8 +24,8 @@ std::optional<http::Verb> verb_of(std::string_view name);
 
 /// Who is in which groups, as rules name both: "user:alice", ["group:team-a"].
 using Groups = std::map<std::string, std::vector<std::string>, std::less<>>;
-/// What counts where there are no rules: whoever logs in may push and overwrite, agents may pull.
-std::vector<config::AccessRule> rules_without_any();
+/// What a cluster starts with if its configuration has no rules: agents may pull.
+std::vector<config::AccessRule> rules_of_new_cluster();
 
 /// Whether the pattern is "**" or "PREFIX/**", so that it contains exactly the patterns that start like it.
 bool is_delegable(std::string_view pattern);

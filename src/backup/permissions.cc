@@ -2,12 +2,13 @@
 
 #include "src/access/directory.h"
 #include "src/metadata/settings.h"
+#include "src/migrations/migrations.h"
 
 namespace kraken::backup {
 namespace {
 
 using access::Directory;
-using metadata::kDefaultRules, metadata::kUsers;
+using metadata::kOnlyRules, metadata::kUsers;
 using Value = std::optional<std::string>;
 
 bool is_revocation(const std::string& name) {
@@ -38,7 +39,7 @@ struct SettingsWriter {
 
   Value merged(const std::string& name, const Value& own) const {
     const Value before = value_in(base, name), after = value_in(saved, name);
-    if (only_adds || name == Directory::kOnlyRules) return own ? own : after;
+    if (only_adds || kOnlyRules.has(name)) return own ? own : after;
     if (metadata::kRevokedNames.has(name)) return std::max(own, after);  // the later time
     if (is_revocation(name)) return own ? own : after;
     if (metadata::kRules.has(name)) return merged_rule(before, after, own);
@@ -62,10 +63,11 @@ struct SettingsWriter {
     co_return co_await job.emit("user", "user: " + user, {{"user", user}});
   }
 
-  /// Users come last, so that none can log in under the default rules.
+  /// Users come last, so that none can log in under rules that the restore removes.
   net::Task<> run() {
     Settings all = saved;
     all.insert(base.begin(), base.end());
+    all.erase(metadata::kClosed.of());  // the nodes write it, once their cluster version allows
     std::vector<std::string> users, others;
     for (const auto& [name, value] : all) (kUsers.has(name) ? users : others).push_back(name);
     for (auto* names : {&others, &users})
@@ -93,7 +95,20 @@ bool has_permissions(const Settings& settings) {
   });
 }
 
-void exclude_defaults(Settings& settings) { settings.emplace(Directory::kOnlyRules, ""); }
+void add_unstored_rules(const Set& set, Settings& saved) {
+  if (set.has_access_control && !set.has_configured_rules && !saved.contains(kOnlyRules.of()))
+    saved.merge(access::settings_of_rules(migrations::default_rules()));
+}
+
+net::Task<Settings> read_first_rules(Job& job) {
+  Settings stored;
+  // They include those of a new cluster.
+  for (const auto& [name, permissions] : access::settings_of_rules(migrations::default_rules())) {
+    KR_CO_TRY(const auto own, co_await job.metadata.settings().get(name));
+    if (own.text == permissions) stored.emplace(name, permissions);
+  }
+  co_return stored;
+}
 
 net::Task<> add_missing_settings(Job& job, Settings saved) {
   SettingsWriter writer{job, std::move(saved), {}, true};
@@ -101,16 +116,8 @@ net::Task<> add_missing_settings(Job& job, Settings saved) {
 }
 
 net::Task<> merge_settings(Job& job, Settings saved, Settings base) {
-  std::vector<metadata::Setting> defaults;
-  if (saved.contains(std::string(Directory::kOnlyRules))) {  // or else the backup has the defaults too
-    KR_CO_TRY(defaults, co_await job.metadata.settings().list(kDefaultRules.prefix));
-  }
-  for (const auto& one : defaults) base.emplace(kDefaultRules.rest_of(one.name), one.text);
   SettingsWriter writer{job, std::move(saved), std::move(base), false};
-  KR_CO_CHECK(co_await writer.run());
-  for (const auto& one : defaults)
-    if (!job.request.dry_run) KR_CO_CHECK(co_await job.metadata.settings().erase(one.name));
-  co_return Result<>();
+  co_return co_await writer.run();
 }
 
 }  // namespace kraken::backup

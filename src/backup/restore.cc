@@ -1,5 +1,6 @@
 #include <re2/re2.h>
 
+#include "config/expression.h"
 #include "src/backup/catalog_writer.h"
 #include "src/backup/content.h"
 #include "src/backup/copies.h"
@@ -105,9 +106,7 @@ class Restore {
                      set_.summary.id);
     is_rehearsal_ = known.restoring && known.restoring->is_rehearsal;
     if (recovers) co_return co_await plan_recovery(is_own ? known : State());
-    if (request_.rights) co_return Result<>();
-    contents_.settings.clear();
-    if (!is_own)
+    if (!is_own && !request_.rights)
       KR_CO_CHECK(co_await job_.note("the images get this cluster's permissions; --rights adds the backup's"));
     co_return Result<>();
   }
@@ -146,8 +145,8 @@ class Restore {
   /// Replaces the parts with ones that hold only what --repo and --as ask for.
   net::Task<> select() {
     if (!is_partial()) co_return Result<>();
-    if (!pattern_.ok())
-      co_return fail(Code::kInvalidArgument, "--repo is not a regular expression: {}", pattern_.error());
+    if (const auto valid = config::check_expression(pattern_.pattern()); !valid)
+      co_return std::unexpected(valid.error().within("--repo"));
     PartWriter repositories(job_.spool_directory()), blobs(job_.spool_directory());
     DigestSet needed;
     KR_CO_CHECK(co_await job_.visit(contents_.repositories, [&](Records& records) -> Result<> {
@@ -183,16 +182,23 @@ class Restore {
     co_return Result<>();
   }
 
+  /// A set without `knows_backends` lacks `has_access_control` and `has_configured_rules` too.
+  bool records_access() const { return set_.summary.knows_backends; }
+  bool was_closed() const {
+    return set_.has_access_control || settings_.contains(metadata::kClosed.of()) ||
+           (!records_access() && has_permissions(settings_));
+  }
+
   /// Everything that can be refused before the first write.
   net::Task<> check() {
     if (contents_.lacks_blobs)
       co_return fail(Code::kCorrupt, "backup {} is damaged: {}. Restore another one", set_.summary.id,
                      fmt::join(contents_.damage, "; "));
     KR_CO_TRY(settings_, co_await read_settings(job_, contents_.settings));
-    if (!job_.cluster.config.access.is_on() && (has_permissions(settings_) || (recovery_ && set_.has_access_control)))
+    if (!job_.cluster.config.access.is_on() && was_closed())
       co_return fail(Code::kDenied,
                      "backup {} is of a cluster with access control, but this cluster would let anyone pull; set "
-                     "`access.enabled: true`",
+                     "`access.enabled: true` on its nodes, without `access.open`. You can open it after the restore",
                      set_.summary.id);
     KR_CO_TRY(const std::string ca,
               co_await job_.pool.run([this] { return Result<std::string>(ca_sha256(job_.cluster)); }));
@@ -282,18 +288,25 @@ class Restore {
     }
     const config::Access& access = job_.cluster.config.access;
     const bool are_lost = contents_.lacks_settings;
-    if (access.is_on() && access.rules.empty() && (are_lost || set_.has_configured_rules)) {
-      exclude_defaults(settings_);
+    const bool has_only_grants = access.is_on() && access.rules.empty();
+    const std::string only_rules = metadata::kOnlyRules.of();
+    const bool may_lack_rules = !records_access() && has_permissions(settings_) && !settings_.contains(only_rules);
+    if (has_only_grants && (are_lost || set_.has_configured_rules || may_lack_rules))
       KR_CO_CHECK(
-          co_await job_.note("the backup lacks rules that its cluster had, so nobody has default permissions; set "
-                             "access.rules, or use `kraken grant`"));
-    }
+          co_await job_.note("the backup lacks rules that its cluster had, also for agents; set access.rules, or use "
+                             "`kraken grant`"));
+    if (has_only_grants && !are_lost) add_unstored_rules(set_, settings_);
+    if (access.is_on() && (are_lost || set_.has_access_control)) settings_.emplace(only_rules, "");
     Settings base;
+    if (recovery_->settings_of.empty() && settings_.contains(only_rules)) {
+      KR_CO_TRY(base, co_await read_first_rules(job_));
+    }
     if (const auto earlier = std::ranges::find(sets_, recovery_->settings_of, &Listed::id);
         earlier != sets_.end() && earlier->set && !are_lost) {
       if (earlier->id > set_.summary.id && is_partial()) co_return Result<>();  // one older image needs no older users
       KR_CO_TRY(const Contents loaded, co_await location_.load(*earlier->set, "settings"));
       KR_CO_TRY(base, co_await read_settings(job_, loaded.settings));
+      if (has_only_grants) add_unstored_rules(*earlier->set, base);
     }
     KR_CO_CHECK(co_await merge_settings(job_, settings_, std::move(base)));
     if (!are_lost) recovery_->settings_of = set_.summary.id;

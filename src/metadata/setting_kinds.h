@@ -101,7 +101,7 @@ inline constexpr SettingKind<> kRules{.prefix = "access/rule/",
 
 inline constexpr SettingKind<> kOnlyRules{
     .prefix = "access/only-rules",
-    .about = "Empty. Exists after the first grant; from then on only rules count, even if none is left",
+    .about = "Empty. The cluster's first rules are stored, and are not given again",
     .backup = kSaved,
     .ends = state::kFixed};
 
@@ -122,11 +122,10 @@ inline constexpr SettingKind<> kRevocationEnds{.prefix = "expiry/revoked-agent/"
                                                .backup = kSaved,
                                                .ends = "With the revocation"};
 
-inline constexpr SettingKind<> kDefaultRules{
-    .prefix = "default/",
-    .about = "The name of a rule's setting: its permissions that were defaults, and that nobody has granted",
-    .backup = state::kPerCluster,
-    .ends = "When an operator grants those permissions, or by a restore"};
+inline constexpr SettingKind<> kClosed{.prefix = "cluster/closed",
+                                       .about = "Empty. A node without logins must not serve this cluster",
+                                       .backup = kSaved,
+                                       .ends = "When every node runs with `access.open`"};
 
 inline constexpr SettingKind<access::NameHolder> kAgentNames{
     .prefix = "agent/",
@@ -240,12 +239,11 @@ inline constexpr SettingKind<> kJobSchedules{
 
 /// A setting of a kind that is missing here cannot be written.
 constexpr void for_each_setting_kind(auto each) {
-  [&](const auto&... kind) {
-    (each(kind), ...);
-  }(kUsers, kGroupMembers, kRules, kOnlyRules, kRevokedKeys, kRevokedNames, kRevocationEnds, kDefaultRules, kAgentNames,
-    kJoinTokens, kRobots, kDisabledSubjects, kQuotas, kBlocks, kLoginsEnded, kHadTeams, kCachedFrom, kRetentionRules,
-    kPins, kDefaultCacheExpiry, kDeletionPaused, kPullsNotedSince, kBackupState, kSurveyedBackends, kPreheatJobs,
-    kPreheatAgents, kJobRuns, kJobCancels, kJobSchedules);
+  [&](const auto&... kind) { (each(kind), ...); }(
+      kUsers, kGroupMembers, kRules, kOnlyRules, kRevokedKeys, kRevokedNames, kRevocationEnds, kClosed, kAgentNames,
+      kJoinTokens, kRobots, kDisabledSubjects, kQuotas, kBlocks, kLoginsEnded, kHadTeams, kCachedFrom, kRetentionRules,
+      kPins, kDefaultCacheExpiry, kDeletionPaused, kPullsNotedSince, kBackupState, kSurveyedBackends, kPreheatJobs,
+      kPreheatAgents, kJobRuns, kJobCancels, kJobSchedules);
 }
 
 /// Whether a declared kind has this name.

@@ -30,8 +30,11 @@ std::string why_not_raised(const group::Node& groups);
 /// kDenied if the rules have `admin` on a pattern, and that allowed only preheating in the store's cluster.
 /// kUnavailable if they have it and the store cannot tell, as before the node has joined.
 Result<> check_rules(const config::Access& access, const kv::View& store);
-/// The same with the data in the node's directory, which may be in use. Passes if there is none.
-Result<> check_rules(const config::NodeConfig& config);
+
+/// What a cluster below version 7 applies while it has logins and no rule: users push and overwrite, agents pull.
+std::vector<config::AccessRule> default_rules();
+/// Removes, at version 7, the settings that marked stored copies of those rules.
+net::Task<> drop_default_marks(metadata::Client& client);
 
 /// Why nothing is deleted while the setting kDeletionPaused exists.
 inline constexpr std::string_view kPausedSinceUpgrade =

@@ -4,7 +4,6 @@
 #include "consensus/group/identity.h"
 #include "src/metadata/state/tables.h"
 #include "src/migrations/migrations.h"
-#include "storage/kv/rocksdb/open.h"
 
 namespace kraken::migrations {
 namespace {
@@ -21,7 +20,11 @@ Result<bool> has_team_admins(const kv::View& store) {
   return row.has_value();
 }
 
-Result<> verdict(const Result<bool>& has_admins) {
+}  // namespace
+
+Result<> check_rules(const config::Access& access, const kv::View& store) {
+  if (!config::has_pattern_admin(access.rules)) return {};
+  const auto has_admins = has_team_admins(store);
   if (!has_admins)
     return fail(Code::kUnavailable,
                 "access.rules has `admin` on a pattern, and only the node's data can tell whether that is safe: {}",
@@ -32,30 +35,6 @@ Result<> verdict(const Result<bool>& has_admins) {
               "would make team administrators, who can grant permissions and delete repositories. To keep the "
               "permissions as they are, write `preheat` instead. If you want team administrators, then use `kraken "
               "grant`, or write `admin` again after `kraken rollout finish`");
-}
-
-Result<bool> has_team_admins(const std::filesystem::path& directory) {
-  std::error_code error;
-  if (!std::filesystem::exists(directory / "CURRENT", error))
-    return error ? fail(Code::kIo, "{}: {}", directory.string(), error.message()) : fail(Code::kNotFound, "no data");
-  auto store = kv::open_rocksdb(directory, {.read_only = true});
-  if (!store) store = kv::open_rocksdb(directory, {.read_only = true});  // a running node may have removed a file
-  if (!store) return std::unexpected(store.error().as(Code::kIo));
-  return has_team_admins(**store);
-}
-
-}  // namespace
-
-Result<> check_rules(const config::Access& access, const kv::View& store) {
-  if (!config::has_pattern_admin(access.rules)) return {};
-  return verdict(has_team_admins(store));
-}
-
-Result<> check_rules(const config::NodeConfig& config) {
-  if (!config::has_pattern_admin(config.access.rules)) return {};
-  const auto has_admins = has_team_admins(config.metadata.path);
-  if (!has_admins && has_admins.error().code == Code::kNotFound) return {};  // the node checks when it joins
-  return verdict(has_admins);
 }
 
 }  // namespace kraken::migrations

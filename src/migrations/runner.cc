@@ -68,6 +68,7 @@ net::Task<> Runner::run() {
   spawn("usage", [this](ShardId shard) { return to_its_end(count_manifests(deps_.client, shard)); });
   if (deps_.client.options().importer != nullptr)
     spawn("elsewhere", [this](ShardId shard) { return to_its_end(import_elsewhere(deps_.client, shard)); });
+  scope_.spawn("migrations.marks", drop_default_marks(deps_.client));
   co_return co_await keep_collection_postponed(deps_.client);
 }
 

@@ -65,20 +65,20 @@ def test_nobody_keeps_permissions_that_nobody_gave(kraken: str) -> None:
         assert app.push(make_image("app"), "v1") == 201
         site.command("grant", "user:bob", "push", "team-a/**")
         older = site.backup("create")["id"]
-        for command in ("grant user:alice push team-a/**", "revoke group:users all **", "revoke user:bob all team-a/**"):
+        for command in ("grant user:alice push team-a/**", "revoke group:agents all **", "revoke user:bob all team-a/**"):
             site.command(*command.split())
         newer = site.backup("create")["id"]
 
         site.restart(wipe=True)
         site.backup("restore", older, "--yes", "--repo", "team-a/app")
         site.backup("restore", "--yes")
-        assert pushers() == ["alice"]
+        assert pushers() == ["alice"] and "group:agents" not in site.command("grant")
 
         for grant, expected in [("pull", ["alice"]), ("push", ["alice", "bob", "replicator"])]:
             site.restart(wipe=True)
             site.command("grant", "group:users", grant, "**")
             site.backup("restore", "--yes")
-            assert pushers() == expected
+            assert pushers() == expected and "group:agents" not in site.command("grant")
 
         (site.location / "kraken-backup" / newer / "settings.ndjson.zst").unlink()
         site.restart(wipe=True)

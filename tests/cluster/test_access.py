@@ -45,7 +45,7 @@ def test_the_page_as_it_is_typed(kraken: str) -> None:
         typist.type("kraken cert ca --dir pki")
         typist.type(f"kraken cert issue node --dir pki --label origin0 --host {node.host}")
         for command in make:
-            typist.type(command, words="secret\n")
+            typist.type(command, words="a long secret\n")
         with open(node.config, "a", encoding="utf-8") as file:
             file.write(f"tls: {{dir: {typist.folder}/pki/origin0}}\n" + settings.replace("/etc/kraken/users", f"{typist.folder}/users"))
         os.symlink(node.config, os.path.join(typist.folder, "node.yaml"))
@@ -54,7 +54,7 @@ def test_the_page_as_it_is_typed(kraken: str) -> None:
         # There is no terminal at which skopeo could ask.
         use = [command.replace("10.0.0.1", node.host).replace("skopeo login", "skopeo login --password-stdin") for command in use]
         for command in use:
-            typist.type(command, words="secret\n")
+            typist.type(command, words="a long secret\n")
         refused = typist.type(use[2].replace("team-a", "team-b"), code=1)
         assert "403 (Forbidden)" in refused, refused
         refused = typist.type(use[1], code=1, words="wrong\n")
@@ -403,7 +403,7 @@ def test_it_does_not_start_where_nobody_can_be_known(kraken: str) -> None:
             settings = file.read()
         users = os.path.join(cluster.folder, "users")
         for what, change, told in (
-            ("no certificate", lambda text: re.sub(r"tls: .*\n", "", text), "access needs tls.dir"),
+            ("no certificate", lambda text: text.replace("tls: {dir: ", "tls: {cas: [ca.crt], name: "), "access needs tls.dir"),
             ("plain allowed", lambda text: re.sub(r"tls: {", "tls: {server: {disabled: true}, ", text), "access cannot be combined with tls.server.disabled"),
             ("an unknown right", lambda text: text.replace("may: [admin]", "may: [fly]"), 'unknown permission "fly"'),
             ("an unknown group", lambda text: text.replace("group:agents", "group:team-a"), '"group:team-a" cannot match any user'),

@@ -27,25 +27,24 @@ def typist_on(cluster: Cluster, node: int = 0) -> Typist:
     return typist
 
 
-def test_the_defaults_are_listed_and_can_be_revoked_before_any_grant(kraken: str) -> None:
+def test_only_agents_have_a_permission_at_first_and_it_can_be_revoked_for_good(kraken: str) -> None:
     with guarded(kraken, nodes=1) as cluster:
-        typist = typist_on(cluster.start())
-        typist.type("kraken user add alice", words="secret\n")
-        assert re.search(r"group:users +push,overwrite +\*\*", typist.type("kraken grant"))
-        typist.type("kraken revoke user:alice all '**'", code=5)
-        typist.type("".join(code_blocks("guides/authorization.md", "Close an open cluster")).strip())
-        assert push(cluster.nodes[0], basic("alice", "secret"), "other/app", "v1", b"layer")[-1].status == 403
+        typist, (node,) = typist_on(cluster.start()), cluster.nodes
         assert typist.type("kraken grant").split()[3:] == ["group:agents", "pull", "**"]
+        typist.type("kraken revoke user:alice all '**'", code=5)
+        typist.type("kraken revoke group:agents all '**'")
+        node.stop()
+        cluster.start()
+        assert "group:agents" not in typist.type("kraken grant")
 
 
 def test_the_page_as_it_is_typed(kraken: str) -> None:
     blocks = code_blocks("guides/authorization.md", "Manage users and permissions with the CLI")
     add, enter, grant, listing, explain, revoke, remove = "".join(blocks).splitlines()
-    revoke_defaults = "".join(code_blocks("guides/authorization.md", "Close an open cluster")).strip()
     with guarded(kraken, nodes=3) as cluster:
         cluster.start()
         typist = typist_on(cluster)
-        alice = basic("alice", "secret")
+        alice = basic("alice", "a long secret")
         tags = iter(range(100))
 
         def answers(repository: str = "team-a/app") -> list[int]:
@@ -53,14 +52,12 @@ def test_the_page_as_it_is_typed(kraken: str) -> None:
             return [push(node, alice, repository, f"v{next(tags)}", b"layer")[-1].status for node in cluster.nodes]
 
         assert answers() == [401] * 3
-        typist.type(add, words="secret\n")
-        assert answers("other/app") == [201] * 3, "whoever logs in may push, where there are no rules"
+        typist.type(add, words="a long secret\n")
+        assert answers("other/app") == [403] * 3, "no rule, no permission"
         typist.type(enter)
         typist.type(grant)
         listed = typist.type(listing)
-        assert re.search(r"group:team-a +push,overwrite +team-a/\*\*", listed) and "group:users" in listed, listed
-        assert answers("other/app") == [201] * 3, "a grant takes nothing away"
-        typist.type(revoke_defaults)
+        assert re.search(r"group:team-a +push,overwrite +team-a/\*\*", listed) and "group:agents" in listed, listed
         assert answers("other/app") == [403] * 3
         assert answers() == [201] * 3
         explain = explain.replace("10.0.0.1", cluster.nodes[1].host)
@@ -81,23 +78,23 @@ def test_a_node_that_was_away_goes_by_it_before_it_answers(kraken: str) -> None:
     with guarded(kraken, nodes=3) as cluster:
         cluster.start()
         typist = typist_on(cluster)
-        typist.type("kraken user add alice", words="secret\n")
+        typist.type("kraken user add alice", words="a long secret\n")
         away = cluster.nodes[2]
         away.stop()
         told = typist.type("kraken user remove alice", code=4)
         assert "origin2" in told, told
         away.start()
         cluster.wait_ready([away])
-        assert away.registry("GET", "/v2/", headers=basic("alice", "secret")).status == 401
+        assert away.registry("GET", "/v2/", headers=basic("alice", "a long secret")).status == 401
         assert typist_on(cluster, 2).type("kraken user list").split() == ["USER", "GROUPS"]
 
 
 def test_who_is_no_administrator_changes_nothing(kraken: str) -> None:
     with guarded(kraken, nodes=1) as cluster:
         cluster.start()
-        typist_on(cluster).type("kraken user add alice", words="secret\n")
+        typist_on(cluster).type("kraken user add alice", words="a long secret\n")
         node = cluster.nodes[0]
-        for headers, status in ({}, 401), (basic("alice", "secret"), 403):
+        for headers, status in ({}, 401), (basic("alice", "a long secret"), 403):
             for method, path in ("GET", "/rights"), ("PUT", "/rights/rules?to=user:alice&may=admin&repositories=**"), ("DELETE", "/rights/users?name=alice"):
                 answer = request(method, node.host, 14002, path, body=b"" if method == "PUT" else None, headers=headers)
                 assert answer.status == status, (method, path, answer)

@@ -9,10 +9,9 @@ class Permissions:
     def __init__(self) -> None:
         self.users: set[str] = set()  # besides those of the htpasswd file
         self.granted: set[tuple[str, str, str]] = set()  # user, permission, repository
-        self.has_defaults = True  # with which every user may push everywhere
 
     def allow(self, user: str, permission: str, repository: str) -> bool:
-        return self.has_defaults or any((user, one, repository) in self.granted for one in (permission, "push"))
+        return any((user, one, repository) in self.granted for one in (permission, "push"))
 
 
 class Repository:

@@ -85,13 +85,9 @@ class Run:
     def revoke(self) -> None:
         if not self.open or not self.permissions.granted:
             return
-        if self.permissions.has_defaults:
-            self.site.command("revoke", "group:users", "all", "**")
-            self.permissions.has_defaults = False
-        else:
-            user, permission, name = rule = self.random.choice(sorted(self.permissions.granted))
-            self.permissions.granted.remove(rule)
-            expect(self.site.run("revoke", f"user:{user}", permission, name).returncode, self.permissions.allow(*rule), "rule 2: a revoked permission remains")
+        user, permission, name = rule = self.random.choice(sorted(self.permissions.granted))
+        self.permissions.granted.remove(rule)
+        expect(self.site.run("revoke", f"user:{user}", permission, name).returncode, self.permissions.allow(*rule), "rule 2: a revoked permission remains")
 
     def rot(self) -> None:
         image, model = make_image(str(self.random.random())), self.repositories[-1]

@@ -66,7 +66,7 @@ for reader in ("blobs", "registry", "agent", "hub", "hub/import", "console", "re
     EDGES[f"src/{reader}"].append("src/content")  # the other roles share the proxy's list
 EDGES["tools"] += ["storage/kv", "consensus/group/recovery.h", "consensus/group/system_state.h"]  # for a stopped node
 EDGES["src/migrations"] = ["consensus/group", "src/jobs", "src/metadata", "src/metadata/state", "src/net", "src/tasks", "storage/kv"] + GROUND
-for user in ("src/admin", "tools"):
+for user in ("src/admin", "src/backup"):
     EDGES[user].append("src/migrations/migrations.h")
 # The declarations of routes, for all that serve or call them.
 for edges in EDGES.values():

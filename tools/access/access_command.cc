@@ -51,7 +51,7 @@ int explain_access(Words words) {
     return kExitOk;
   }
   const auto& configured = loaded->config.access.rules;
-  const auto rules = access::Rules::make(configured.empty() ? access::rules_without_any() : configured, {},
+  const auto rules = access::Rules::make(configured.empty() ? access::rules_of_new_cluster() : configured, {},
                                          loaded->config.access.issuers);
   if (!rules) return report(rules.error()), kExitConfig;
   const access::Explanation found =

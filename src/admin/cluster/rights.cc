@@ -217,27 +217,6 @@ net::Task<Saved> change_group(bool enters, Shared deps, const RequestHead& head,
 
 // ---- rules
 
-/// The default rules, while they apply without being stored.
-std::vector<config::AccessRule> implied_rules(const RightsDeps& deps, const Directory& directory) {
-  if (directory.has_only_rules() || deps.gate->has_rules_of_its_own()) return {};
-  return access::rules_without_any();
-}
-
-bool has_same_key(const config::AccessRule& one, const config::AccessRule& other) {
-  return one.to == other.to && one.repositories == other.repositories;
-}
-
-/// The first rule of a cluster would take from all others what they have without any: so that is written down before.
-net::Task<void> keep_defaults(Shared deps, std::vector<config::AccessRule> implied) {
-  for (const config::AccessRule& one : implied) {
-    KR_CO_TRY(std::string name, Directory::rule(one));
-    KR_CO_CHECK(co_await put(deps, metadata::kDefaultRules.of(name), Directory::text_of(one.may)));
-    KR_CO_CHECK(co_await put(deps, std::move(name), Directory::text_of(one.may)));
-  }
-  KR_CO_CHECK(co_await put(deps, metadata::kOnlyRules.of(), ""));
-  co_return Result<>();
-}
-
 /// Compared with what stood there, so that of two changes of one rule at the same moment none is lost.
 net::Task<void> change_rule(Shared deps, std::string name, std::function<Result<>(std::vector<std::string>&)> change) {
   return deps->metadata->settings().update_text(
@@ -265,20 +244,13 @@ net::Task<Saved> grant(Shared deps, const RequestHead& head, Permissions::Rule r
     co_return fail(Code::kInvalidArgument, "grant admin on 'PREFIX/**' or on '**'");
   KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
   const Directory directory = Directory::of(settings);
-  if (!directory.has_only_rules()) KR_CO_CHECK(co_await keep_defaults(deps, implied_rules(*deps, directory)));
+  KR_CO_CHECK(co_await deps->gate->store_first_rules(deps->metadata->settings()));
   const auto change = [&rule](std::vector<std::string>& may) -> Result<> {
     take_out(may, rule.may);
     may.insert(may.end(), rule.may.begin(), rule.may.end());
     return {};
   };
   KR_CO_CHECK(co_await change_rule(deps, name, change));
-  for (const config::AccessRule& one : access::rules_without_any()) {
-    if (!has_same_key(one, rule)) continue;
-    KR_CO_CHECK(co_await change_rule(deps, metadata::kDefaultRules.of(name), [&rule](std::vector<std::string>& may) {
-      take_out(may, rule.may);
-      return Result<>();
-    }));
-  }
   KR_CO_TRY(Saved answer, co_await behind(deps));
   warn_if_unknown(*deps, directory, rule.to.front(), answer);
   co_return answer;
@@ -312,10 +284,7 @@ net::Task<Saved> revoke(Shared deps, const RequestHead& head, Permissions::Rule 
     take_out(may, rule.may);
     return {};
   };
-  KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
-  const auto implied = implied_rules(*deps, Directory::of(settings));
-  if (std::ranges::any_of(implied, std::bind_front(has_same_key, rule)))
-    KR_CO_CHECK(co_await keep_defaults(deps, implied));
+  KR_CO_CHECK(co_await deps->gate->store_first_rules(deps->metadata->settings()));
   KR_CO_CHECK(co_await change_rule(deps, name, change));
   KR_CO_TRY(Saved answer, co_await behind(deps));
   answer.warning = narrower;
@@ -340,7 +309,7 @@ net::Task<api::Directory> list(Shared deps, const RequestHead& head) {
   const Directory directory = Directory::of(settings);
   api::Directory all;
   const bool sees_all = may(head, http::Verb::kAdmin, "**");
-  auto rules = implied_rules(*deps, directory);
+  auto rules = directory.has_only_rules() ? std::vector<config::AccessRule>() : deps->gate->first_rules();
   std::ranges::copy(directory.rules(), std::back_inserter(rules));
   for (const config::AccessRule& rule : rules)
     if (sees_all || may(head, http::Verb::kAdmin, rule.repositories.front()))
@@ -378,7 +347,7 @@ net::Task<api::Explanation> explain(Shared deps, const RequestHead& head, Permis
 void add_rights_routes(http::Router& router, RightsDeps deps) {
   const api::Binder serve(router, std::make_shared<const RightsDeps>(deps), [gate = deps.gate]() -> Result<> {
     if (gate != nullptr) return {};
-    return fail(Code::kUnsupported, "authentication is disabled; set `access.enabled: true`");
+    return fail(Code::kUnsupported, "authentication is disabled; set `access.enabled: true`, without `access.open`");
   });
   serve(api::kPermissions.list, list);
   serve(api::kPermissions.node_state, [](const Shared& all) { return RightsState{all->gate->shared_state()}; });

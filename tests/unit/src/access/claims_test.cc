@@ -31,7 +31,7 @@ TEST_F(ClaimsTest, ASharedIssuerGivesNothingByDefaultUntilClaimsAreRequired) {
   EXPECT_FALSE(is_granted("group:acme", job));
   EXPECT_FALSE(is_granted("user:*", job));
   EXPECT_TRUE(is_granted("group:https://gitlab.com/acme", job));
-  EXPECT_TRUE(Rules::make(rules_without_any(), {}, {issuer_})->is_stranger(subject(job)));
+  EXPECT_TRUE(Rules::make({{{"**"}, {"group:users"}, {"push"}}}, {}, {issuer_})->is_stranger(subject(job)));
   issuer_.claims = {{"owner", {"acme"}}};
   EXPECT_TRUE(is_granted("group:users", job));
   EXPECT_EQ(subject(R"({"sub": "job", "owner": "acme2"})"), "denied");

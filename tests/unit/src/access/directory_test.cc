@@ -2,6 +2,9 @@
 
 #include <gmock/gmock.h>
 
+#include "src/net/loop.h"
+#include "tests/unit/src/metadata/meddling_port.h"
+
 namespace kraken::access {
 namespace {
 
@@ -29,11 +32,41 @@ TEST(Directory, LeavesOutWhatItCannotRead) {
                                          {"access/rule/user:bob **", "fly"},
                                          {"access/rule/user:bob", "pull"},
                                          {"access/later/x", "1"},
-                                         {std::string(Directory::kOnlyRules), ""}});
+                                         {"access/only-rules", ""}});
   EXPECT_THAT(found.users().names(), ElementsAre("bob"));
   EXPECT_TRUE(found.groups().empty());
   EXPECT_TRUE(found.rules().empty());
   EXPECT_TRUE(found.has_only_rules());
+}
+
+class StoreFirstRules : public ::testing::Test {
+ protected:
+  template <class T>
+  T wait(net::Task<T> task) {
+    return net::block_on(loop_.executor(), std::move(task)).value();
+  }
+  bool store() { return net::block_on(loop_.executor(), store_first_rules(settings_, {rule_})).has_value(); }
+  Directory stored() { return Directory::of(wait(settings_.list(metadata::kRightsPrefix))); }
+
+  const config::AccessRule rule_{{"**"}, {"group:users"}, {"push", "overwrite"}};
+  metadata::test::MeddlingPort port_;
+  metadata::Client client_{port_, {}, {}};
+  const metadata::Settings settings_{client_};
+  net::Loop loop_;
+};
+
+TEST_F(StoreFirstRules, StoresThemOnlyOnce) {
+  ASSERT_TRUE(store());
+  EXPECT_THAT(stored().rules(), ElementsAre(rule_));
+  ASSERT_TRUE(wait(settings_.erase(Directory::rule(rule_).value())));
+  ASSERT_TRUE(store());
+  EXPECT_TRUE(stored().rules().empty());
+}
+
+TEST_F(StoreFirstRules, ASlowNodeDoesNotUndoARevocation) {
+  port_.meddle(metadata::kOnlyRules.of(), "");  // another node has finished, and the rule is gone already
+  ASSERT_TRUE(store());
+  EXPECT_TRUE(stored().rules().empty());
 }
 
 TEST(Directory, NamesNothingThatIsNone) {

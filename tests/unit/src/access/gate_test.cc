@@ -159,13 +159,39 @@ TEST_F(GateTest, TheClustersOwnUsersAndRightsCountToo) {
   EXPECT_EQ(status(ask("team-b/x", token), Need::right(Verb::kPull)), 401);
 }
 
-TEST_F(GateTest, WithoutAnyRuleUsersPushUntilSomebodyWasGrantedSomething) {
+class FirstRulesTest : public GateTest {
+ protected:
+  FirstRulesTest() {
+    without_rules_.rules.clear();
+    gate_ = Gate::open(without_rules_, node_, pool_).value();
+    gate_->set_first_rules({{{"**"}, {"group:users"}, {"push"}}});
+    gate_->share(Directory::of({}));
+  }
+  int push() { return status(ask("a/x", basic("alice:geheim")), Need::right(Verb::kPush)); }
+
+  config::Access without_rules_ = access_;
+};
+
+TEST_F(FirstRulesTest, ApplyUntilTheyAreStored) {
+  EXPECT_EQ(push(), 200);
+  gate_->share(Directory::of({{"access/rule/group:agents **", "pull"}}));
+  EXPECT_EQ(push(), 200) << "only some of them are stored";
+  gate_->share(Directory::of({{"access/only-rules", ""}}));
+  EXPECT_EQ(push(), 403);
+}
+
+TEST_F(FirstRulesTest, DoNotReturnWithAConfigurationThatHasLostItsRules) {
+  ASSERT_TRUE(gate_->take(access_));
+  EXPECT_EQ(push(), 403);
+  ASSERT_TRUE(gate_->take(without_rules_));
+  EXPECT_EQ(push(), 403);
+  EXPECT_TRUE(gate_->first_rules().empty());
+}
+
+TEST_F(GateTest, WithoutAnyRuleNobodyHasAPermission) {
   access_.rules.clear();
   ASSERT_TRUE(gate_->take(access_));
-  const auto push = [this] { return status(ask("a/x", basic("alice:geheim")), Need::right(Verb::kPush)); };
-  EXPECT_EQ(push(), 200);
-  gate_->share(Directory::of({{std::string(Directory::kOnlyRules), ""}}));
-  EXPECT_EQ(push(), 403);
+  EXPECT_EQ(status(ask("team-a/x", basic("alice:geheim")), Need::right(Verb::kPull)), 403);
 }
 
 TEST_F(GateTest, WhoGuessesIsToldToWaitAndTheUserIsNot) {

@@ -43,11 +43,10 @@ TEST(Rules, PushBringsPullAndPullBringsListAndNothingElseBringsAnything) {
   EXPECT_EQ(allowed("admin"), "admin ");
 }
 
-TEST(Rules, WithoutAnyUsersPushAndAgentsPull) {
-  const Rules rules = rules_of(rules_without_any());
-  for (const Verb verb : {Verb::kPull, Verb::kPush, Verb::kOverwrite})
-    EXPECT_TRUE(rules.allow("user:alice", verb, "a/b"));
-  for (const Verb verb : {Verb::kDelete, Verb::kAdmin}) EXPECT_FALSE(rules.allow("user:alice", verb, "a/b"));
+TEST(Rules, ANewClusterLetsOnlyAgentsPull) {
+  const Rules rules = rules_of(rules_of_new_cluster());
+  for (const Verb verb : {Verb::kList, Verb::kPull, Verb::kPush, Verb::kOverwrite, Verb::kDelete, Verb::kAdmin})
+    EXPECT_FALSE(rules.allow_somewhere("user:alice", verb));
   EXPECT_TRUE(rules.allow("agent:a1", Verb::kPull, "a/b"));
   EXPECT_FALSE(rules.allow("agent:a1", Verb::kPush, "a/b"));
   EXPECT_FALSE(rules.allow_somewhere("anyone", Verb::kList));

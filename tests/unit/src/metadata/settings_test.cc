@@ -109,9 +109,9 @@ TEST(SettingKinds, BackupsKeepWhatOperatorsWrote) {
   for (const char* name :
        {"access/user/a", "access/group/g user:a", "access/rule/user:a **", "access/only-rules", "access/revoked-key/k",
         "access/revoked-name/agent/a", "agent/a/", "cache/pins/a:v1", "expiry/revoked-agent/a/", "policy/robot/r",
-        "policy/disabled/user:a", "policy/quota/a", "policy/block/d/d"})
+        "policy/disabled/user:a", "policy/quota/a", "policy/block/d/d", "cluster/closed"})
     EXPECT_TRUE(is_saved_setting(name)) << name;
-  for (const char* name : {"join/a", "default/access/rule/a", "backup/state", "jobs/runs/a", "gc/paused", "other"})
+  for (const char* name : {"join/a", "backup/state", "jobs/runs/a", "gc/paused", "other"})
     EXPECT_FALSE(is_saved_setting(name)) << name;
 }
 

@@ -1,7 +1,5 @@
 // Which clusters may have `admin` on a pattern in their configuration.
 
-#include <fstream>
-
 #include "consensus/group/identity.h"
 #include "src/metadata/state/tables.h"
 #include "src/migrations/migrations.h"
@@ -68,17 +66,11 @@ TEST(PatternAdmin, AnEmptyStoreCannotTell) {
   EXPECT_TRUE(check_rules(with_rule("**", "admin").access, empty));
 }
 
-TEST(PatternAdmin, TheConfigurationIsCheckedAgainstItsDirectory) {
-  config::NodeConfig config = with_rule("team/**", "admin");
+TEST(PatternAdmin, ReleasedDataTells) {
+  const config::Access access = with_rule("team/**", "admin").access;
   const Archive without_teams("a5d0580"), with_teams("863d2d4");
-  config.metadata.path = without_teams.metadata(0);
-  EXPECT_EQ(code_of(check_rules(config)), Code::kDenied);
-  config.metadata.path = with_teams.metadata(0);
-  EXPECT_EQ(code_of(check_rules(config)), std::nullopt);
-  std::ofstream(with_teams.metadata(0) / "CURRENT") << "damaged";
-  EXPECT_EQ(code_of(check_rules(config)), Code::kUnavailable);
-  config.metadata.path = with_teams.metadata(0) / "absent";
-  EXPECT_EQ(code_of(check_rules(config)), std::nullopt);
+  EXPECT_EQ(code_of(check_rules(access, *without_teams.open(0))), Code::kDenied);
+  EXPECT_EQ(code_of(check_rules(access, *with_teams.open(0))), std::nullopt);
 }
 
 }  // namespace
