@@ -9,7 +9,7 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DI
 
 kraken_library(kraken_src_node
   SOURCES
-    background_jobs.cc copy_peer.cc external_services.cc health.cc install.cc listeners.cc liveness.cc membership.cc metadata.cc mirrors.cc node.cc
+    admittance.cc background_jobs.cc copy_peer.cc external_services.cc health.cc install.cc listeners.cc liveness.cc membership.cc metadata.cc mirrors.cc node.cc
     origin_pieces.cc pause_relay.cc placement.cc raft_priority.cc runtime.cc servers.cc storage.cc swarm.cc
   DEPS
     kraken_config kraken_src_access kraken_src_admin kraken_src_agent kraken_src_backup kraken_src_blobs kraken_src_build_index kraken_src_console kraken_src_metadata kraken_src_migrations kraken_src_net

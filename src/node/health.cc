@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <set>
 
-#include "config/pitfalls.h"
 #include "src/admin/health/problems.h"
 #include "src/base/file.h"
 #include "src/blobs/backends/backend_cache.h"
@@ -54,10 +53,11 @@ admin::Reason Health::why_not_ready() const {
             "the metadata in {} is gone. Restore the directory, or replace this node with `kraken repair replace {}`",
             config_.metadata.path, runtime_.label)};
   if (std::string why = metadata_.why_not_upgraded(); !why.empty()) return {"upgrade", std::move(why)};
+  const Admittance& admittance = *metadata_.admittance;
+  if (admittance.is_shut_out()) return {"access", admittance.why_not_admitting()};
   std::string waits_for = metadata_.groups->not_ready();
   if (waits_for.empty()) {
-    if (runtime_.gate && runtime_.gate->shared_state().empty())
-      return {"access", "users and permissions are not loaded yet"};
+    if (std::string why = admittance.why_not_admitting(); !why.empty()) return {"access", std::move(why)};
     for (const FullDisk& disk : full_disks())
       if (disk.others_have_room) return disk.reason("", fmt::format(": {}", disk.instead));
     return {"backend", external_.backend_health ? external_.backend_health->not_ready() : std::string()};
@@ -82,7 +82,7 @@ std::string Health::not_serving() {
   constexpr Duration kStartMax = std::chrono::seconds(30);  // until then, a missing leader is part of starting
   std::string why = not_ready();
   if (why.empty()) was_serving_ = true;
-  if (why.empty() || !is_listening() || (runtime_.gate && runtime_.gate->shared_state().empty())) return why;
+  if (why.empty() || !is_listening() || !metadata_.admittance->admits()) return why;
   if (!metadata_.why_not_upgraded().empty()) return why;
   const std::string shards = metadata_.groups->not_ready();
   const bool has_started = was_serving_ || (lacks_leader() && system_clock().monotonic() - opened_ > kStartMax);
@@ -141,8 +141,6 @@ void Health::add_content_problems(admin::Condition& out) const {
   add("content", "webhooks", jobs_.notifier->failures());
   add("content", "pins", jobs_.pins->failures());
   add("no_copy", runtime_.label + ":evicted blobs", storage_.blobs->cache.losses());
-  for (const auto* remotes : {&config_.remotes, &config_.build_index.remotes})
-    for (const config::Remote& remote : *remotes) add("remote", remote.name, remote.wrong);
   if (!external_.backends) return;
   std::map<std::string, std::string> unusable = external_.upstreams->problems();
   for (const auto& [place, failure] : external_.backends->setup_failures()) {
@@ -158,6 +156,7 @@ void Health::add_content_problems(admin::Condition& out) const {
 std::map<std::string, std::string> Health::settings() const {
   const std::scoped_lock lock(settings_mutex_);
   auto all = settings_;
+  all["access"] = access_mode(config_.access);  // changes only with a restart
   for (const config::Member& member : membership_.hashstate())
     all[std::string(admin::kHashstatePrefix) + member.label] =
         fmt::format("{} with weight {}", member.host, member.weight);
@@ -167,7 +166,6 @@ std::map<std::string, std::string> Health::settings() const {
 void Health::reload(const config::NodeConfig& running) {
   const std::scoped_lock lock(settings_mutex_);
   settings_ = config::shared_values(running);
-  settings_["access"] = runtime_.gate ? "on" : "off";  // changes only with a restart
 }
 
 admin::Condition Health::condition() const {
@@ -192,8 +190,7 @@ admin::Condition Health::condition() const {
       reason->text += ". " + team;
   out.notes = metadata_.teams->notes();
   if (const std::string_view paused = metadata_.why_deletion_waits(); !paused.empty()) out.notes.emplace_back(paused);
-  if (std::string warning = config::open_ports_warning(config_, membership_.own_host()); !warning.empty())
-    out.notes.push_back(std::move(warning));
+  out.is_open = config_.access.open && !metadata_.admittance->is_shut_out();
   add_content_problems(out);
   if (const Outcomes rejected = rejected_agents_.recent(); rejected.keeps_failing())
     out.problems.push_back({"agents_refused", runtime_.label, runtime_.label,

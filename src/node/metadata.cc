@@ -22,10 +22,12 @@ Result<> Metadata::open() {
   KR_TRY(shards, metadata::Shards::make(config_.raft.shards));
   KR_TRY(auto options, client_options());
   KR_CHECK(open_store());
-  // If the store cannot tell yet, follow_rights decides.
-  if (auto rules = migrations::check_rules(config_.access, *store); !rules && !rules.error().retryable()) {
-    refuse_(rules.error());
-    return rules;
+  // If the store cannot tell yet, `admit` decides.
+  for (const Result<>& checked :
+       {check_closed(config_.access, *store), migrations::check_rules(config_.access, *store)}) {
+    if (checked || checked.error().code != Code::kDenied) continue;
+    refuse_(checked.error());
+    return checked;
   }
   // So that a paused cluster stays paused. An unreadable row is repaired from the other nodes, and read then.
   std::ignore =
@@ -36,6 +38,7 @@ Result<> Metadata::open() {
   liveness = std::make_unique<Liveness>(*groups, runtime_.label);
   port = std::make_unique<metadata::GroupPort>(*groups);
   client = std::make_unique<metadata::Client>(*port, shards, blocks, std::move(options));
+  admittance = std::make_unique<Admittance>(Admittance::Deps{runtime_, *client, settings}, *store, is_filling_);
   teams = std::make_unique<teams::Service>(teams::Service::Deps{*client, settings, blocks, runtime_.gate.get(),
                                                                 external_.backends.get(), config_.has_passthrough()},
                                            *store);
@@ -59,6 +62,7 @@ Result<void> Metadata::open_store() {
   store = *std::move(opened);
   const auto identity = group::load_identity(*store);
   started_empty = identity && !identity->system;
+  is_filling_ = !identity || !identity->system || identity->filling;
   return {};
 }
 
@@ -75,7 +79,8 @@ Result<void> Metadata::open_groups() {
   options.label = runtime_.label;
   options.members = group_members(config_, membership_.hashstate());
   options.shards = static_cast<std::uint16_t>(config_.raft.shards);
-  options.cluster_token = config_.cluster.token;
+  // A token that yields the CA's key stays out of the handshake. The certificates keep other clusters away.
+  if (!config_.tls.is_generated) options.cluster_token = config_.cluster.token;
   options.certificates = runtime_.certificates;
   options.listen = &runtime_.own_address->listen();
   options.listen_port = config_.raft.port;
@@ -173,11 +178,11 @@ Result<metadata::ClientOptions> Metadata::client_options() {
   return options;
 }
 
-void Metadata::start() {
+void Metadata::start(const admin::StatusDeps& cluster) {
   teams->start(*runtime_.watching);
   runtime_.watching->spawn("node.pause", settings.follow(client->settings(), metadata::kDeletionPaused.prefix,
                                                          std::bind_front(&Metadata::note_pause, this)));
-  if (runtime_.gate) runtime_.watching->spawn("node.rights", follow_rights());
+  runtime_.watching->spawn("node.admittance", admit(cluster));
 }
 
 void Metadata::note_pause(const std::vector<metadata::Setting>& /*changes*/) {
@@ -185,16 +190,19 @@ void Metadata::note_pause(const std::vector<metadata::Setting>& /*changes*/) {
 }
 
 /// The gate admits no user before it has the rights, so the configured rules allow nothing until they are checked.
-net::Task<> Metadata::follow_rights() {
-  Result<> rules = check_rules(config_.access);
-  for (; !rules && rules.error().retryable(); rules = check_rules(config_.access))
-    KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(100)));
-  if (!rules) refuse_(rules.error());
-  KR_CO_CHECK(std::move(rules));
-  const auto share = [this](const auto&) {
-    runtime_.gate->share(access::Directory::of(settings.below(metadata::kRightsPrefix)));
-  };
-  co_return co_await settings.follow(client->settings(), metadata::kRightsPrefix, share);
+net::Task<> Metadata::admit(const admin::StatusDeps& cluster) {
+  constexpr Duration kLook = std::chrono::milliseconds(100);
+  while (groups->ring()->epoch == 0) KR_CO_CHECK(co_await net::sleep_for(kLook));
+  std::vector<config::AccessRule> former_rules;
+  if (!client->is_upgrade_finished() && !config_.access.is_implied && !config_.tls.is_generated)
+    former_rules = migrations::default_rules();
+  Result<> verdict = check_rules(config_.access);
+  for (; !verdict && verdict.error().retryable(); verdict = check_rules(config_.access))
+    KR_CO_CHECK(co_await net::sleep_for(kLook));
+  if (verdict) verdict = co_await runtime_.ensure_administrator(client->settings());
+  if (verdict) verdict = co_await admittance->run(cluster, std::move(former_rules));
+  if (!verdict && verdict.error().code == Code::kDenied) refuse_(verdict.error());
+  co_return verdict;
 }
 
 Result<> Metadata::check_rules(const config::Access& access) const {

@@ -11,6 +11,7 @@
 #include "src/metadata/group_port.h"
 #include "src/metadata/machine.h"
 #include "src/metadata/settings_follower.h"
+#include "src/node/admittance.h"
 #include "src/node/external_services.h"
 #include "src/node/liveness.h"
 #include "src/node/membership.h"
@@ -40,7 +41,8 @@ class Metadata final : private metadata::state::Observer {
       : runtime_(runtime), membership_(membership), external_(external), refuse_(std::move(refuse)) {}
   ~Metadata() override { stop(); }
   Result<> open();
-  void start();
+  /// `cluster` outlives the runtime's tasks.
+  void start(const admin::StatusDeps& cluster);
   /// Stops the groups and flushes the store.
   void stop();
 
@@ -71,6 +73,7 @@ class Metadata final : private metadata::state::Observer {
   std::unique_ptr<Liveness> liveness;
   std::unique_ptr<metadata::GroupPort> port;
   std::unique_ptr<metadata::Client> client;
+  std::unique_ptr<Admittance> admittance;
   std::unique_ptr<teams::Service> teams;
   remotes::MissingImages* missing_images = nullptr;  // set by BackgroundJobs before the first request
 
@@ -78,7 +81,7 @@ class Metadata final : private metadata::state::Observer {
   Result<> open_store();
   Result<> open_groups();
   Result<metadata::ClientOptions> client_options();
-  net::Task<> follow_rights();
+  net::Task<> admit(const admin::StatusDeps& cluster);
   void note_pause(const std::vector<metadata::Setting>& changes);
 
   void peers_changed(metadata::ShardId shard, std::span<const metadata::state::NamedPeer> peers, Duration now) override;
@@ -94,6 +97,7 @@ class Metadata final : private metadata::state::Observer {
   const config::NodeConfig& config_ = runtime_.config;
   std::atomic<ShardListener*> listener_{nullptr};
   std::atomic<bool> is_deletion_paused_{false};
+  bool is_filling_ = false;  // it came without data, and had not received all of it at this start
   bool stopped_ = false;
   mutable std::mutex cluster_id_mutex_;
   mutable std::string cluster_id_;  // never changes once it is known

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "consensus/group/system_state.h"
 #include "src/admin/cluster/await_settings.h"
 #include "src/admin/health/outlook.h"
 #include "src/base/build_info.h"
@@ -10,6 +11,7 @@
 #include "src/migrations/migrations.h"
 #include "src/node/raft_priority.h"
 #include "src/node/servers.h"
+#include "storage/kv/rocksdb/open.h"
 
 namespace kraken::node {
 
@@ -22,7 +24,29 @@ Result<std::unique_ptr<Part>> open_part(Arguments&&... arguments) {
   return part;
 }
 
+Result<> check_directory(const config::Access& access, const std::filesystem::path& directory) {
+  std::error_code error;
+  if (!std::filesystem::exists(directory / "CURRENT", error))
+    return error ? fail(Code::kIo, "{}: {}", directory.string(), error.message()) : Result<>();
+  auto store = kv::open_rocksdb(directory, {.read_only = true});
+  if (!store) store = kv::open_rocksdb(directory, {.read_only = true});  // a running node may have removed a file
+  if (!store) return std::unexpected(store.error().as(Code::kIo));
+  KR_TRY(const auto applied, group::load_system_state(**store));
+  if (!applied) return {};  // the node checks when it joins
+  KR_CHECK(check_closed(access, **store));
+  return migrations::check_rules(access, **store);
+}
+
 }  // namespace
+
+Result<> check_data(const config::NodeConfig& config) {
+  const config::Access& access = config.access;
+  if (access.open || (access.is_on() && !config::has_pattern_admin(access.rules))) return {};
+  const Result<> checked = check_directory(access, config.metadata.path);
+  if (checked || checked.error().code == Code::kDenied) return checked;
+  return fail(Code::kUnavailable, "only the node's data can tell whether its `access` settings are safe, and it cannot be read: {}",
+              checked.error().detail);
+}
 
 /// Each part is built from those before it, and is null if opening the node failed earlier.
 class Node::Impl {
@@ -65,7 +89,7 @@ class Node::Impl {
     KR_CHECK(servers->start_admin());
     KR_CHECK(swarm->start());
     KR_CHECK(servers->start());
-    metadata->start();
+    metadata->start(servers->status());
     storage->start();
     jobs->start();
     migrations->start();
@@ -108,7 +132,10 @@ Result<std::unique_ptr<Node>> Node::open(config::NodeConfig config, std::functio
 Node::Node(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Node::~Node() = default;
 Result<void> Node::start() { return impl_->start(); }
-Result<> Node::check_rules(const config::Access& access) const { return impl_->metadata->check_rules(access); }
+Result<> Node::check_rules(const config::Access& access) const {
+  KR_CHECK(impl_->metadata->admittance->check(access));
+  return impl_->metadata->check_rules(access);
+}
 std::string Node::not_ready() const { return impl_->health->not_ready(); }
 std::string Node::takes_no_pushes() const { return impl_->health->takes_no_pushes(); }
 const std::string& Node::label() const { return impl_->runtime->label; }

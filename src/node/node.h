@@ -21,18 +21,22 @@ class Loops;
 
 namespace kraken::node {
 
+/// Whether the node's data allows its `access` section, as a start would find. The node may be running. Passes if there
+/// is no data. Blocks.
+Result<> check_data(const config::NodeConfig& config);
+
 class Node {
  public:
   /// Opens everything and joins the groups; listens on the Raft port alone. Each error is the sentence for the user:
   /// configuration, a folder that cannot be used, damage, a port that is taken.
-  /// `refuse` hears if the access rules fail check_rules. A node that starts without data finds that out once it has joined,
-  /// on any thread, and admits no user.
+  /// `refuse` hears if the data does not allow the `access` section. A node that starts without data, or behind, finds that out
+  /// later, on any thread, and admits no client.
   static Result<std::unique_ptr<Node>> open(config::NodeConfig config, std::function<void(const Error&)> refuse = [](const Error&) {});
   ~Node();  // stop()
 
   /// Opens the other ports.
   Result<void> start();
-  /// Whether a reload may take these rules: an upgrade must not widen a permission.
+  /// Whether a reload may take this section: logins change only with a restart, and an upgrade must not widen a permission.
   Result<> check_rules(const config::Access& access) const;
   /// Empty when ready; else what is waited for.
   std::string not_ready() const;

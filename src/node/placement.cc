@@ -1,5 +1,7 @@
 #include "src/node/placement.h"
 
+#include "config/exposure.h"
+
 namespace kraken::node {
 
 ring::Hash hash_of(const config::NodeConfig& config) {
@@ -29,7 +31,7 @@ std::vector<group::Member> group_members(const config::NodeConfig& config, const
 }
 
 net::OwnAddressOptions address_options(const config::NodeConfig& config, const std::vector<config::Member>& members) {
-  net::OwnAddressOptions options{.host = config.node.host, .told = {}, .cluster = {}, .beyond_loopback = config.tls.server.disabled || config.tls.has_certificate()};
+  net::OwnAddressOptions options{.host = config.node.host, .told = {}, .cluster = {}, .beyond_loopback = config::serves_other_hosts(config)};
   for (const config::Member& member : members) options.cluster.push_back(member.host);
   return options;
 }

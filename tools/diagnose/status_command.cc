@@ -224,6 +224,8 @@ void print_awaited(const std::vector<const admin::NodeStatus*>& awaited) {
 void print_table(const admin::ClusterStatus& status, bool verbose) {
   if (const auto awaited = awaited_nodes(status); !awaited.empty() && !verbose) return print_awaited(awaited);
   fmt::print("{}\n", status.health.text);
+  if (std::ranges::any_of(status.nodes, &admin::NodeStatus::open))
+    fmt::print("Open: anyone who reaches the nodes can read, write and administer without a login (access.open)\n");
   for (const admin::Problem& problem : status.problems) print_problem(problem);
   const PullTotals& hour = status.last_hour;
   fmt::print(

@@ -126,6 +126,7 @@ void add_condition(NodeStatus& node, const Condition& condition) {
   node.takes_no_pushes_code = condition.takes_no_pushes.code;
   node.conflicts = condition.conflicts;
   node.notes = condition.notes;
+  node.open = condition.is_open;
   node.certificate = condition.certificate;
   node.users_file = condition.users_file;
   node.audit_log = condition.audit_log;

@@ -24,6 +24,9 @@
 #include "src/net/task.h"
 #include "src/remotes/waiting.h"
 
+namespace kraken::access {
+class Gate;
+}
 namespace kraken::group {
 class Node;
 }
@@ -78,6 +81,7 @@ struct Condition {
   std::vector<std::string> foreign_backends = {};  // sentences: why collected blobs stay there
   std::map<std::string, WallTime> expiries = {};   // of certificates, by name
   std::vector<Problem> problems = {};              // all that have no field above
+  bool is_open = false;                            // other hosts may do everything without a login
   std::vector<std::string> notes = {};             // for the operator; they leave the cluster healthy
 };
 
@@ -87,6 +91,7 @@ inline constexpr std::string_view kHashstatePrefix = "hashstate.";
 struct StatusDeps {
   group::Node* groups = nullptr;
   http::Client* client = nullptr;
+  const access::Gate* gate = nullptr;                  // null without logins
   std::string self;                                    // label
   std::function<std::vector<StatusMember>()> members;  // all nodes of the ring, this one too, and those that leave it
   /// One that leaves does not answer. True: nothing needs it any more, so it was stopped.

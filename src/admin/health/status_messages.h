@@ -292,6 +292,7 @@ struct NodeStatus {
   std::optional<std::vector<AgentStatus>> agents{};  // ClusterStatus has these two merged instead
   std::vector<ShardView> shards{};
   PullTotals last_hour{};  // with that of its agents
+  bool open = false;       // by access.open
   void fields(this auto& s, auto each) {
     KR_REQUIRED(label, host, weight, up) KR_SPARSE(error, leaves) if (!s.up) return;
     KR_REQUIRED(version, incarnation, blob_store, uptime_s, ready, roles, ring, groups, peers, disk, resident_bytes)
@@ -300,7 +301,7 @@ struct NodeStatus {
     KR_ADDED(last_hour)
     KR_SPARSE(not_ready, not_ready_code, takes_no_pushes, takes_no_pushes_code, backends, remotes, conflicts)
     KR_SPARSE(certificate, users_file, audit_log, open_peers, foreign_backends, certificates, links, zone)
-    KR_SPARSE(pull_secrets, notes, fenced, tasks, backend_states, agents, shards)
+    KR_SPARSE(pull_secrets, notes, fenced, tasks, backend_states, agents, shards, open)
   }
 };
 

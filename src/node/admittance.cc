@@ -1,0 +1,190 @@
+#include "src/node/admittance.h"
+
+#include <fmt/ranges.h>
+
+#include "src/admin/ask_nodes.h"
+#include "src/admin/messages.h"
+#include "src/api/admin.h"
+#include "src/base/events.h"
+#include "src/base/log.h"
+#include "src/metadata/state/tables.h"
+#include "src/net/identity.h"
+
+namespace kraken::node {
+namespace {
+
+using metadata::kClosed;
+
+constexpr Duration kLookSoon = std::chrono::milliseconds(100);
+constexpr Duration kLookAgain = std::chrono::seconds(1);
+constexpr const char* kOpenMode = "open";
+
+Result<> check_against_record(const config::Access& access, bool is_closed) {
+  if (!is_closed || access.is_on() || access.open) return {};
+  return fail(Code::kDenied,
+              "this node's cluster requires logins, but its configuration has none. Give it the `access` section of "
+              "the other nodes, or `access: {{enabled: true}}`. To open the cluster to everybody instead, set "
+              "access.open: true on every node");
+}
+
+net::Task<http::Refusal> refuse_until_admitting(std::string why) { co_return fail(Code::kUnavailable, "{}", why); }
+
+/// For a step that is repeated. Fails only if it was cancelled.
+Result<> unless_cancelled(Result<> step) {
+  if (step || step.error().code == Code::kCancelled) return step;
+  if (!step.error().retryable()) log::warn("access.record_failed", "error=\"{}\"", step.error().to_string());
+  return {};
+}
+
+}  // namespace
+
+Result<> check_closed(const config::Access& access, const kv::View& store) {
+  if (access.is_on() || access.open) return {};
+  KR_TRY(const auto row, metadata::state::kSettings.get(store, metadata::kSystemShard, {kClosed.of()}));
+  return check_against_record(access, row.has_value());
+}
+
+std::string access_mode(const config::Access& access) {
+  if (access.is_on()) return "on";
+  return access.open ? kOpenMode : "off";
+}
+
+Admittance::Admittance(Deps deps, const kv::View& store, bool is_filling) : deps_(deps) {
+  // An unreadable row is repaired from the other nodes, and read then.
+  if (!deps_.followed.load(store, kClosed.prefix, [this](const auto&) { note_record(); })) return;
+  if (has_logins()) {
+    is_known_ = !is_filling && (is_closed_ || !deps_.client.is_upgrade_finished());
+  } else {
+    // The cluster may have been closed while this node was away. Nodes with logins then talk to it only over TLS.
+    is_known_ = deps_.runtime.certificates->client() == nullptr;
+  }
+}
+
+void Admittance::note_record() { is_closed_ = !deps_.followed.below(kClosed.prefix).empty(); }
+
+void Admittance::share_rights() {
+  if (is_known_) deps_.runtime.gate->share(access::Directory::of(deps_.followed.below(metadata::kRightsPrefix)));
+}
+
+net::Task<> Admittance::run(const admin::StatusDeps& cluster, std::vector<config::AccessRule> former_rules) {
+  const metadata::Settings settings = deps_.client.settings();
+  net::Scope& scope = *deps_.runtime.watching;
+  scope.spawn("node.closed", deps_.followed.follow(settings, kClosed.prefix, [this](const auto&) { note_record(); }));
+  if (has_logins()) {
+    has_former_rules_ = !former_rules.empty();
+    deps_.runtime.gate->set_first_rules(has_former_rules_ ? std::move(former_rules) : access::rules_of_new_cluster());
+    scope.spawn("node.rights",
+                deps_.followed.follow(settings, metadata::kRightsPrefix, [this](const auto&) { share_rights(); }));
+  }
+
+  while (!is_known_) {
+    auto learned = co_await catch_up();
+    if (learned) {
+      KR_CO_CHECK(check_against_record(access_, is_closed_));
+      is_known_ = true;
+      if (has_logins()) share_rights();
+    } else {
+      KR_CO_CHECK(unless_cancelled(std::move(learned)));
+      KR_CO_CHECK(co_await net::sleep_for(kLookSoon));
+    }
+  }
+
+  while (has_logins() || access_.open) {
+    auto step = has_logins() ? close() : reopen(cluster);
+    auto done = co_await std::move(step);
+    KR_CO_CHECK(unless_cancelled(std::move(done)));
+    KR_CO_CHECK(co_await net::sleep_for(has_logins() && !is_closed_ ? kLookSoon : kLookAgain));
+  }
+  co_return Result<>();
+}
+
+/// A node with logins admits nobody before the record is on its own disk.
+net::Task<> Admittance::catch_up() {
+  if (has_logins()) {
+    KR_CO_CHECK(co_await close());
+    KR_CO_CHECK(co_await deps_.followed.catch_up(deps_.client.settings(), std::string(metadata::kRightsPrefix)));
+  }
+  co_return co_await deps_.followed.catch_up(deps_.client.settings(), kClosed.of());
+}
+
+net::Task<> Admittance::close() {
+  if (is_closed_) co_return Result<>();
+  const access::Gate& gate = *deps_.runtime.gate;
+  const metadata::Settings settings = deps_.client.settings();
+  if (!deps_.client.is_upgrade_finished()) {
+    // Nodes of the previous release would drop both former rules when they see the first one stored.
+    const bool must_wait = has_former_rules_ && !gate.first_rules().empty();
+    if (must_wait || !deps_.followed.below(metadata::kOnlyRules.prefix).empty()) co_return Result<>();
+    co_return co_await gate.store_first_rules(settings);
+  }
+  KR_CO_CHECK(co_await gate.store_first_rules(settings));
+  KR_CO_TRY(const bool is_first, co_await settings.put(kClosed.of(), "", std::uint64_t{0}));
+  if (is_first) log::info("access.closed", "what=\"every node of this cluster now requires logins\"");
+  co_return Result<>();
+}
+
+net::Task<> Admittance::reopen(const admin::StatusDeps& cluster) {
+  const auto record = deps_.followed.below(kClosed.prefix);
+  if (record.empty()) co_return Result<>();
+  const auto call = api::kStatus.peer(api::Status::OfAgents());
+  admin::PeerSummary own{.settings = cluster.settings()};
+  KR_CO_TRY(auto answers, co_await admin::ask_nodes(cluster, call, admin::ready(std::move(own))));
+  std::vector<std::string> not_open;
+  for (std::size_t i = 0; i < answers.values.size(); ++i)
+    if (answers.values[i].settings["access"] != kOpenMode) not_open.push_back(answers.labels[i]);
+  for (const auto& [label, error] : answers.errors) not_open.push_back(label + " (no response)");
+  {
+    const std::scoped_lock lock(mutex_);
+    not_open_ = not_open;
+  }
+  if (!not_open.empty()) co_return Result<>();
+  KR_CO_TRY(const bool is_first, co_await deps_.client.settings().erase(kClosed.of(), record.front().revision));
+  if (!is_first) co_return Result<>();
+  events::record("access", deps_.runtime.label, "opened the cluster, because every node has access.open");
+  log::info("access.opened", "what=\"every node has access.open, so this cluster no longer requires logins\"");
+  co_return Result<>();
+}
+
+Result<> Admittance::check(const config::Access& access) const {
+  KR_CHECK(check_against_record(access, is_closed_));
+  if (access.is_on() == has_logins()) return {};
+  return fail(Code::kInvalidArgument, "this configuration turns logins {}, which requires a restart",
+              has_logins() ? "off" : "on");
+}
+
+bool Admittance::admits() const {
+  return has_logins() ? !deps_.runtime.gate->shared_state().empty() : is_known_ && !is_closed_;
+}
+
+std::string Admittance::why_not_admitting() const {
+  if (admits()) return {};
+  if (has_logins()) return "users and permissions are not loaded yet";
+  if (!is_closed_) return "this node has no logins, and needs a quorum to learn whether its cluster requires them";
+  if (!access_.open)
+    return "the cluster now requires logins, and this node has none; restart it with the `access` section of the "
+           "other nodes";
+  const std::scoped_lock lock(mutex_);
+  return fmt::format("the cluster requires logins until every node runs with access.open: true; waiting for {}",
+                     not_open_.empty() ? "a quorum" : fmt::format("{}", fmt::join(not_open_, ", ")));
+}
+
+bool Admittance::is_exempt(const http::Operation& operation) const {
+  const http::Route& route = operation.route;
+  // Nodes that drop TLS along with the logins ask each other without a certificate.
+  if (route.action == http::Action::kProbe || route.path == api::kStatus.peer.path ||
+      route.path == api::kRing.contacts.path)
+    return true;
+  const net::Certificates& certificates = *deps_.runtime.certificates;
+  const auto own = net::Identity::parse(certificates.identity());
+  if (!own || !operation.way.is_certified || !own->has_mate(operation.way.identity, "node")) return false;
+  const auto caller = net::Identity::parse(operation.way.identity);
+  // Without a gate, nothing would limit a request that a node has forwarded for a client.
+  return caller && certificates.trust().has_node(caller->label) && !access::is_for_client(operation);
+}
+
+http::Rule Admittance::rule() const {
+  return {[this](const http::Operation& operation) { return !has_logins() && !admits() && !is_exempt(operation); },
+          [this](http::Operation&) { return refuse_until_admitting(why_not_admitting()); }};
+}
+
+}  // namespace kraken::node

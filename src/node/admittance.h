@@ -1,0 +1,73 @@
+#pragma once
+// Keeps a node's logins in line with the cluster's record, the setting kClosed (docs/guides/authorization.md).
+//
+// With logins, a node writes that record, and gives its gate the stored users and permissions.
+// Without them, it serves no client while the record exists or may exist. It removes the record once every member has
+// `access.open`. Meanwhile it keeps voting and serving other nodes, so that the nodes can be restarted one at a time.
+// Threads: any; `run` on the runtime's `watching` scope.
+
+#include <atomic>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "src/admin/health/status.h"
+#include "src/metadata/client.h"
+#include "src/metadata/settings_follower.h"
+#include "src/node/runtime.h"
+
+namespace kraken::node {
+
+/// kDenied if the store's cluster is closed, and `access` has neither logins nor `open`. Another error: the store
+/// cannot tell.
+Result<> check_closed(const config::Access& access, const kv::View& store);
+
+/// What a node tells the others as its setting `access`: "on", "open" or "off".
+std::string access_mode(const config::Access& access);
+
+class Admittance {
+ public:
+  /// All of them outlive it.
+  struct Deps {
+    Runtime& runtime;
+    metadata::Client& client;
+    metadata::SettingsFollower& followed;
+  };
+
+  /// `is_filling`: the node came without data, and may not have all of its rows yet.
+  Admittance(Deps deps, const kv::View& store, bool is_filling);
+
+  /// Runs until cancelled. kDenied: the cluster turned out to be closed, and the node must exit. `former_rules` are
+  /// those that nodes of the previous release apply without storing them. REQUIRES: the node has joined.
+  net::Task<> run(const admin::StatusDeps& cluster, std::vector<config::AccessRule> former_rules);
+
+  /// Whether a reload may take `access`.
+  Result<> check(const config::Access& access) const;
+  /// Whether the node serves clients, with logins or without.
+  bool admits() const;
+  /// Whether it has no logins, and its cluster requires them.
+  bool is_shut_out() const { return !has_logins() && is_closed_; }
+  /// Empty if it admits.
+  std::string why_not_admitting() const;
+  /// Precedes every rule that reads data.
+  http::Rule rule() const;
+
+ private:
+  bool has_logins() const { return deps_.runtime.gate != nullptr; }
+  bool is_exempt(const http::Operation& operation) const;
+  void note_record();
+  void share_rights();
+  net::Task<> catch_up();
+  net::Task<> close();
+  net::Task<> reopen(const admin::StatusDeps& cluster);
+
+  const Deps deps_;
+  const config::Access& access_ = deps_.runtime.config.access;
+  std::atomic<bool> is_closed_{false};
+  std::atomic<bool> is_known_{false};  // this node's rows are recent enough to go by
+  bool has_former_rules_ = false;      // only `run` uses it
+  mutable std::mutex mutex_;
+  std::vector<std::string> not_open_;  // labels; guarded by mutex_
+};
+
+}  // namespace kraken::node
