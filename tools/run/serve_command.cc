@@ -30,6 +30,7 @@ constexpr Duration kStartMax = 2min;
 struct ServeArguments {
   std::string data;
   std::vector<std::string> mirrors;
+  std::vector<std::string> names;
   std::string listen = kLoopback;
 };
 
@@ -57,6 +58,8 @@ json node_settings(const fs::path& data, const ServeArguments& arguments) {
             {"blobs", {{"path", data / "blobs"}, {"reserve", "256MB"}}},
             {"tls", {{"server", {{"disabled", true}}}}},
             {"registry", {{"names", {"localhost:5000"}}, {"mirrors", arguments.mirrors}}}};
+  for (const std::string& name : arguments.names) node["registry"]["names"].push_back(name);
+  if (arguments.listen != kLoopback) node["access"]["open"] = true;
   for (const std::string& mirror : arguments.mirrors) {
     if (mirror == config::kEveryRegistry) continue;
     std::string expression = "^";
@@ -74,6 +77,12 @@ json agent_settings(const fs::path& data, const ServeArguments& arguments) {
           {"tls", {{"server", {{"disabled", true}}}}}};
 }
 
+/// The loader would expand a `${` in a path.
+std::string without_variables(std::string text) {
+  for (std::size_t at = text.find("${"); at != std::string::npos; at = text.find("${", at + 3)) text.insert(at, "$");
+  return text;
+}
+
 /// `kraken node` or `kraken agent`. It ends with this process.
 class Daemon {
  public:
@@ -84,7 +93,8 @@ class Daemon {
   Daemon& operator=(const Daemon&) = delete;
 
   Result<> start(const json& settings) {
-    KR_CHECK(file::replace(file_, "# Written by `kraken serve` at each start.\n" + settings.dump(2) + "\n"));
+    KR_CHECK(file::replace(
+        file_, "# Written by `kraken serve` at each start.\n" + without_variables(settings.dump(2)) + "\n"));
     KR_TRY(const UniqueFd log, file::open(log_, O_WRONLY | O_CREAT | O_TRUNC));
     const std::array<const char*, 5> words{"kraken", role_.c_str(), "--config", file_.c_str(), nullptr};
     process_ = ::fork();
@@ -197,9 +207,15 @@ void add_serve(CLI::App& app, Invocation& invocation) {
         const auto checked = config::check_mirror_name(name);
         return checked ? std::string() : checked.error().detail;
       });
+  command->add_option("--name", arguments->names, "Also answer to this DNS name, as HOST[:PORT] (repeatable)")
+      ->allow_extra_args(false)
+      ->check([](const std::string& name) {
+        const auto checked = config::check_registry_name(name);
+        return checked ? std::string() : checked.error().detail;
+      });
   command->add_flag_callback(
       "--all-addresses", [arguments] { arguments->listen = "0.0.0.0"; },
-      "Listen beyond loopback, as a container must. Anyone who can connect may push and delete");
+      "Listen beyond loopback, as a container must. Sets access.open: anyone who can connect may push and delete");
   command->footer("Example:\n  kraken serve --mirror docker.io");
   command->callback([&invocation, arguments] {
     invocation.run = [arguments] {
