@@ -146,7 +146,8 @@ def test_bad_configurations(kraken):
     refused(kraken, base + "hashstate:\n  127.0.0.1:\n    label: a\n    weight: 0\n", "weight")
     refused(kraken, base + "hashstate:\n  127.0.0.1:\n    label: a\n    weight: 1\n  127.0.0.2:\n    label: a\n    weight: 1\n", "label", "a")
     refused(kraken, base + "hashstate:\n  10.9.8.7:\n    label: a\n    weight: 1\n", "label")
-    refused(kraken, base.replace("127.0.0.1", "0.0.0.0") + "hashstate:\n  0.0.0.0:\n    label: a\n    weight: 1\n", "tls.server.disabled")
+    plain = "tls:\n  server:\n    disabled: true\n"
+    refused(kraken, base.replace("127.0.0.1", "0.0.0.0") + "hashstate:\n  0.0.0.0:\n    label: a\n    weight: 1\n" + plain, "tls.server.disabled", "access.open")
 
 
 def test_port_that_another_process_holds(kraken):

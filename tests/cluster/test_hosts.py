@@ -15,9 +15,13 @@ AGENTS = ["app1", "app2", "app3"]
 
 
 def example(role, folder):
+    """The shipped file, for a trusted network."""
     with open(os.path.join(ROOT, "config", "examples", f"{role}.yaml"), encoding="utf-8") as file:
         text = file.read()
     text = re.sub(r"reserve: \d+(GB|%)", "reserve: 64MB", text).replace("/var/lib/kraken", folder)
+    text = re.sub(r"(?m)^(cluster:\n(  #.*\n)*  token:|tls:\n  dir:).*\n", "", text) + "tls: {server: {disabled: true}}\n"
+    if role == "node":
+        text += "access: {open: true}\n"
     return re.sub(r"hosts: \[.*\]", f"hosts: [{', '.join(NODES)}]", text)
 
 

@@ -11,7 +11,7 @@ import pytest
 from tests.harness import SLACK, UNREACHABLE, Cluster, random_bytes, request, wait_for
 from tests.harness.netns import Network, ip
 
-OPEN = "tls:\n  server:\n    disabled: true\n"  # beyond loopback
+OPEN = "tls:\n  server:\n    disabled: true\naccess:\n  open: true\n"  # beyond loopback
 NOBODY = "02:00:00:00:00:99"  # a frame to this address is lost on the way, and its sender hears nothing
 
 
