@@ -36,7 +36,8 @@ Result<> check_logins_are_expected(const config::Access& access, const std::stri
 Result<> check_file_for_rollout(const std::string& file, const RolloutCheckArguments& arguments) {
   config::LoadOptions options = service_options(file);
   if (!arguments.secrets.empty()) options.secrets = arguments.secrets;
-  if (is_agents_file(options)) {
+  // A node's file that is refused may be a valid one for an agent.
+  if (!options.file.filename().string().starts_with("node") && is_agents_file(options)) {
     KR_TRY(const auto agent, load_enrolled_agent(options));
     return check_agent_files(agent.config);
   }
