@@ -9,6 +9,7 @@
 #include <new>
 
 #include "config/host.h"
+#include "http/caching.h"
 #include "http/errors.h"
 #include "http/forwarded.h"
 #include "src/base/log.h"
@@ -612,8 +613,9 @@ net::Task<std::string> Connection::read_all(std::size_t bytes_max) {
 }
 
 /// Writes the head into wire_.out and settles how the body is framed.
-void Connection::begin_answer(int status, const Headers& headers, Framing framing, std::uint64_t length) {
+void Connection::begin_answer(int status, Headers& headers, Framing framing, std::uint64_t length) {
   KR_ASSERT(!answer_.started);
+  if (head_.is_private && head_.is_private(head_)) mark_private(headers);
   const bool is_1_1 = parser_->version() >= 11;
   const bool bodyless = status < 200 || status == 204 || status == 304;
   if (framing == Framing::kChunked && !is_1_1) framing = Framing::kUntilClose;

@@ -127,7 +127,7 @@ class Connection final : public Exchange, public boost::intrusive::list_base_hoo
   net::Task<void> drain();
   net::Task<void> linger();
   bool can_drain() const;
-  void begin_answer(int status, const Headers& headers, Framing framing, std::uint64_t length);
+  void begin_answer(int status, Headers& headers, Framing framing, std::uint64_t length);
   void abort();
   Result<> sent(Result<> written);
   void count_outcome(int status);

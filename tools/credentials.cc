@@ -28,13 +28,6 @@ std::string variable_or_empty(const char* name) {
   return value == nullptr ? "" : value;
 }
 
-Result<std::filesystem::path> login_file() {
-  if (const std::string directory = variable_or_empty("XDG_CONFIG_HOME"); !directory.empty())
-    return directory + "/kraken/login.json";
-  if (const std::string home = variable_or_empty("HOME"); !home.empty()) return home + "/.config/kraken/login.json";
-  return fail(Code::kNotFound, "there is no place for credentials; set HOME or XDG_CONFIG_HOME");
-}
-
 bool is_at(const Login& login, std::string_view host) {
   return config::likeness(login.host, host) == config::Likeness::kSame;
 }
@@ -147,6 +140,13 @@ std::string server_name_under(const std::string& ca) {
 std::pair<std::string, std::string> Login::basic() const {
   const std::string both = from_base64(authorization.substr(authorization.find(' ') + 1)).value_or("");
   return {both.substr(0, both.find(':')), both.substr(both.find(':') + 1)};
+}
+
+Result<std::filesystem::path> login_file() {
+  if (const std::string directory = variable_or_empty("XDG_CONFIG_HOME"); !directory.empty())
+    return directory + "/kraken/login.json";
+  if (const std::string home = variable_or_empty("HOME"); !home.empty()) return home + "/.config/kraken/login.json";
+  return fail(Code::kNotFound, "there is no place for credentials; set HOME or XDG_CONFIG_HOME");
 }
 
 Result<UniqueFd> lock_login() {

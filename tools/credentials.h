@@ -25,6 +25,8 @@ struct Login {
   std::pair<std::string, std::string> basic() const;
 };
 
+/// Where logins are saved.
+Result<std::filesystem::path> login_file();
 /// Held while the saved login is read and replaced.
 Result<UniqueFd> lock_login();
 

@@ -19,6 +19,7 @@
 #include "tools/conventions.h"
 #include "tools/image_names.h"
 #include "tools/output.h"
+#include "tools/secret_arguments.h"
 
 namespace {
 
@@ -120,6 +121,7 @@ int parse_and_run(int argc, char** argv) {
   });
   apply_conventions(app, invocation);
   std::vector<std::string> words = repair_words(rewrite_words(std::vector<std::string>(argv + 1, argv + argc), "coh"));
+  hide_secret_arguments(std::span(argv, static_cast<std::size_t>(argc)));
   const std::string first = words.empty() ? "" : words.front();
   std::reverse(words.begin(), words.end());  // CLI11 takes them from the back
   try {

@@ -316,8 +316,16 @@ void Gate::restrict_to(Operation& operation, std::shared_ptr<const Rules> rules,
 }
 
 http::Rule Gate::rule() {
-  return {[](const Operation&) { return true; },
-          [this](Operation& operation) { return judge(operation, {operation.remote_address}); }};
+  const auto is_private = [this](const Operation& operation) {
+    const Need& need = operation.route.need;
+    if (need.who != Need::Who::kRight) return need != Need::nothing();
+    return !policy()->rules.allow(kAnyone, need.verb, operation.repository) || needs_pull_secret(operation.repository);
+  };
+  const auto admit = [this, is_private](Operation& operation) {
+    operation.is_private = is_private;
+    return judge(operation, {operation.remote_address});
+  };
+  return {[](const Operation&) { return true; }, admit};
 }
 
 net::Task<http::Refusal> Gate::judge(Operation& operation, Source source) {

@@ -83,6 +83,7 @@ http::Rules Servers::rules(http::Ports ports) {
     return !own.empty() && own != expected;
   };
   http::Rules rules = runtime_.gate ? hub::for_hub_clients({runtime_.gate->rule()}) : http::Rules();
+  rules.insert(rules.begin(), metadata_.admittance->rule());
   rules.insert(rules.begin(), {is_removed, refuse_as_removed});
   teams::Service& teams = *metadata_.teams;
   rules.insert(rules.end(), {http::Rule::wait_for_turn(),
@@ -191,6 +192,7 @@ void Servers::add_role_routes(http::Router& router) {
   blobs::add_passing_on(router, api::kBetweenNodes.relay, *runtime_.client, membership_.ring().addresses(config_.origin.port));
   add_pauses_route(router, pause_relay_->pauses());
   add_registries_route(router, *mirrors_);
+  keys_exchange_->add_routes(router);
   add_install_routes(router, *storage_.content, [this] { return installer(); });
   access::add_join_routes(router, *joining_, runtime_.gate != nullptr);
   if (runtime_.gate) access::add_token_route(router, *runtime_.gate);

@@ -70,6 +70,7 @@ Result<> Servers::open() {
 admin::StatusDeps Servers::status_deps() {
   admin::StatusDeps status;
   status.groups = metadata_.groups.get();
+  status.gate = runtime_.gate.get();
   status.followed = &metadata_.settings;
   status.client = runtime_.client.get();
   status.self = runtime_.label;
@@ -173,6 +174,7 @@ void Servers::stop() {
 void Servers::stop_admin() { admin_server_->stop(std::chrono::milliseconds(200)); }
 
 void Servers::reload(const config::NodeConfig& config) {
+  list_names(config);
   mirrors_->reload(config.registry);
   if (runtime_.renewal) runtime_.renewal->set_registry_names(config.registry.names);
   const std::scoped_lock lock(install_mutex_);

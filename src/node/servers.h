@@ -6,6 +6,7 @@
 #include <string>
 
 #include "http/client_outcomes.h"
+#include "http/own_names.h"
 #include "http/server.h"
 #include "src/access/founding/exchange.h"
 #include "src/access/joining.h"
@@ -49,6 +50,7 @@ class Servers {
 
  private:
   void make_servers();
+  void list_names(const config::NodeConfig& config);
   admin::StatusDeps status_deps();
   void add_admin_routes(http::Router& router);
   void add_role_routes(http::Router& router);
@@ -65,6 +67,7 @@ class Servers {
   Swarm& swarm_;
   Health& health_;
   const config::NodeConfig& config_ = runtime_.config;
+  http::OwnNames names_{*runtime_.certificates, {config_.node.host}};
   std::mutex last_hour_mutex_;
   LastHour last_hour_;
   const http::Limits http_limits_ = http::limits_of(config_.http);  // one body budget for all ports

@@ -51,7 +51,11 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
   options.encryption = {.certificates = runtime.certificates, .mode = [this] { return encryption(); }};
   options.tuning = tuning_of(config.origin.scheduler);
   admission = std::make_unique<p2p::Admission>(
-      runtime.certificates, [&runtime] { return p2p::Admission::Rule{.is_on = runtime.gate && runtime.checks_peers}; },
+      runtime.certificates,
+      [&runtime, &metadata] {
+        return p2p::Admission::Rule{.is_on =
+                                        runtime.gate ? runtime.checks_peers.load() : !metadata.admittance->admits()};
+      },
       metadata.blocks);
   options.admission = admission.get();
   if (runtime.gate) {

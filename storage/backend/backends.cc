@@ -27,6 +27,7 @@ struct Backends::Entry {
   Deferred* deferred = nullptr;         // the place's backend, if its first setup failed
   std::vector<std::string> hosts = {};  // as Traits has them
   bool needs_selector = false;
+  bool is_anonymous = false;  // an upstream that is read without credentials
 
   /// REQUIRES: an upstream.
   std::string selector() const {
@@ -66,6 +67,14 @@ std::shared_ptr<net::Pace> pace_of(std::uint64_t bits_per_second, std::size_t no
   return std::make_shared<net::Pace>(std::max<std::uint64_t>(bits_per_second / 8 / nodes, 1));
 }
 
+bool is_anonymous_upstream(const config::Backend& entry) {
+  if (!entry.tls.cert.empty()) return false;
+  if (const auto* const hub = std::get_if<config::HuggingFaceBackend>(&entry.settings)) return hub->token_file.empty();
+  const auto* const registry = std::get_if<config::RegistryBackend>(&entry.settings);
+  return registry != nullptr && registry->username.empty() && registry->identity_token.text.empty() &&
+         registry->credential_helper.empty() && registry->certificate.empty();
+}
+
 }  // namespace
 
 net::Task<bool> Place::has(std::string key) const {
@@ -101,6 +110,7 @@ void Backends::add(const config::Backend& entry, bool blobs, bool tags, http::Cl
                    std::size_t nodes) {
   Entry made;
   made.pattern = std::make_unique<re2::RE2>(entry.names, re2::RE2::Quiet);
+  made.is_anonymous = is_anonymous_upstream(entry);
 
   made.keeps_blobs = blobs && entry.keeps_blobs();
   made.keeps_tags = tags && entry.keeps_tags();
@@ -255,6 +265,13 @@ const Place* Backends::passthrough_of(const Repository& repository) const {
   for (const Place* place : {for_blobs(repository.str()), for_tags(repository)})
     if (place != nullptr && (!place->secret_check || *place->secret_check)) return place;
   return nullptr;
+}
+
+bool Backends::is_public(const Repository& repository) const {
+  const auto is_anonymous = [this](const Place* place) {
+    return find([place](const Entry& entry) { return entry.place == place && entry.is_anonymous; }) != nullptr;
+  };
+  return !check_writable(repository) && is_anonymous(for_blobs(repository.str())) && is_anonymous(for_tags(repository));
 }
 
 Result<std::optional<Repository>> Backends::mirror_of(std::string_view host, const Repository& repository) const {

@@ -95,6 +95,8 @@ class Backends {
   LentSecrets& secrets() const { return *secrets_; }
   /// The upstream that decides who may read the repository. Null: the cluster's rules alone do.
   const Place* passthrough_of(const Repository& repository) const;
+  /// Whether it belongs to an upstream that is read without credentials, under a name that nobody may push to.
+  bool is_public(const Repository& repository) const;
 
   /// Hears of each tag lookup and blob fetch. Set before the first request.
   std::function<void(const std::string& repository)> on_upstream_request = [](const std::string&) {};

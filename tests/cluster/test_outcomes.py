@@ -22,7 +22,7 @@ def test_commands_that_match_nothing_or_wait_in_vain(kraken):
         expect("grant group:qa pull a/b", 0, "has no members")
         expect("group remove qa user:alice", 0, "nothing changed")
         assert "warning" not in expect("group add qa user:alice", 0, "") + expect("grant group:qa pull a/c", 0, "")
-        expect("cert revoke agent:nobody", 0, "no agent is registered")
+        expect("cert revoke agent:nobody", 5, "--unknown")
         expect("repair replace origin0 --dry-run", 2, "no --dry-run")
 
         site.write_config(node, f"  {node.host}: {{label: origin0, weight: 7}}\n")

@@ -162,6 +162,7 @@ def test_a_closed_pipe_ends_a_command_quietly(kraken):
         many = cluster.folder + "/many.yaml"
         with open(many, "w", encoding="utf-8") as file:
             file.write("hashstate:\n" + "".join(f"  10.{i >> 16}.{i >> 8 & 255}.{i & 255}: {{label: {'x' * 900}{i}}}\n" for i in range(1500)))
+            file.write("access: {open: true}\ntls: {server: {disabled: true}}\n")
         unread = run_unread([kraken, "config", "print", many])
         assert (unread.returncode, unread.stderr) == (141, b""), unread
         if os.path.exists("/dev/full"):

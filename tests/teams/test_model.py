@@ -89,7 +89,7 @@ class Model:
 
     def disable(self, _):
         who = self.chance.choice(sorted(self.disabled or self.logins.keys() - {"anyone"}))
-        self.toggle(self.disabled, who, f"user disable {who}", f"user enable {who}")
+        self.toggle(self.disabled, who, f"user disable --unknown {who}", f"user enable {who}")
 
     def block(self, team):
         digest = self.chance.choice([self.images[team].digest, self.images[team].layer, *sorted(self.blocked)])

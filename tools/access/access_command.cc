@@ -36,13 +36,7 @@ int print_explanation(const Result<api::Explanation>& answer) {
 int explain_access(Words words) {
   for (const std::string& group : words.groups)
     words.subject += (group.starts_with("group:") ? " " : " group:") + access::escape_name(group);
-  if (!words.host.empty()) return print_explanation(ask_node(words));
-  if (words.file.empty()) {
-    const auto answer = ask_node(words);
-    if (answer) return print_explanation(answer);
-    words.file = kNodeFile;
-    fmt::print(stderr, "kraken: warning: using only the rules in {}: {}\n", words.file, answer.error().detail);
-  }
+  if (!words.host.empty() || words.file.empty()) return print_explanation(ask_node(words));
   config::LoadOptions options = service_options(words.file);
   const auto loaded = config::load_node(options);
   if (!loaded) return report(loaded.error()), kExitConfig;

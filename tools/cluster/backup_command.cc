@@ -17,6 +17,7 @@
 #include "tools/confirm.h"
 #include "tools/host_config.h"
 #include "tools/job_follower.h"
+#include "tools/output.h"
 
 namespace kraken::tools {
 namespace {
@@ -40,7 +41,8 @@ class PhaseLine {
     if (event.done_bytes > 0) text += ", " + human_bytes(static_cast<double>(event.done_bytes));
     const MonotonicTime now = system_clock().monotonic();
     if (::isatty(STDERR_FILENO) != 0 && std::getenv("NO_COLOR") == nullptr) {
-      fmt::print(stderr, "\r\033[K{}", text);
+      erase_line();
+      fmt::print(stderr, "{}", text);
       is_drawn_ = true;
     } else if (now - printed_ >= std::chrono::seconds(10)) {
       fmt::print(stderr, "{}\n", text);
@@ -49,7 +51,7 @@ class PhaseLine {
   }
 
   void clear() {
-    if (std::exchange(is_drawn_, false)) std::fputs("\r\033[K", stderr);
+    if (std::exchange(is_drawn_, false)) erase_line();
   }
 
  private:

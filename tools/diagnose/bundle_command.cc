@@ -92,8 +92,7 @@ class Bundle {
   /// Adds nothing if the file does not load, because then its secrets cannot be told from the rest.
   Result<> add_service(const std::string& path) {
     const config::LoadOptions options = service_options(path);
-    std::vector<std::string> doubts;
-    KR_TRY(const config::Tree tree, config::read_tree(path, options.environment, doubts));
+    KR_TRY(const config::Tree tree, config::read_tree(path, options.environment));
     doctor::Findings findings;
     DoctorRemote remote;
     const auto add_files = [&](const std::string& role, const std::string& printed, const std::string& log_file) {

@@ -12,6 +12,7 @@
 
 #include "config/registry_name.h"
 #include "src/base/file.h"
+#include "src/base/private_folder.h"
 #include "tools/caller.h"
 #include "tools/command.h"
 #include "tools/ports.h"
@@ -169,11 +170,12 @@ Result<> serve(const ServeArguments& arguments) {
   block_stop_signals();
   KR_TRY(const fs::path data, data_directory(arguments.data));
   Caller caller;
+  caller.use(client::Scheme::kHttp);  // whatever CA or login this user has for another cluster
   for (const std::uint16_t port : {Ports().admin, Ports().agent_api})
     if (caller.accepts({kLoopback, port}, 1s))
       return fail(Code::kAlreadyExists,
                   "port {} is in use, probably by another Kraken on this machine; stop that one first", port);
-  KR_CHECK(file::make_folders(data));
+  KR_CHECK(file::make_private_folder(data));
   Daemon node(data, "node", Ports().admin);
   Daemon agent(data, "agent", Ports().agent_api);
   KR_CHECK(node.start(node_settings(data, arguments)));

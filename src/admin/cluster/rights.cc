@@ -7,6 +7,7 @@
 #include "src/admin/ask_nodes.h"
 #include "src/admin/cluster/await_settings.h"
 #include "src/admin/cluster/fleet.h"
+#include "src/admin/cluster/subjects.h"
 #include "src/api/binder.h"
 #include "src/api/teams.h"
 #include "src/core/repository_pattern.h"
@@ -90,7 +91,7 @@ net::Task<void> limit_revocation(Shared deps, std::string label, metadata::Setti
 }
 
 net::Task<Saved> revoke_certificate(Shared deps, Permissions::Certificate request) {
-  const auto& [name, key] = request;
+  const auto& [name, key, accepts_unknown] = request;
   std::string warning;
   if (key.empty() && name.starts_with("agent/")) {
     KR_CO_TRY(const Fleet fleet, co_await list_fleet(*deps->cluster));
@@ -98,18 +99,18 @@ net::Task<Saved> revoke_certificate(Shared deps, Permissions::Certificate reques
   }
   const std::string role = name.substr(0, name.find('/'));
   const std::string label = name.substr(std::min(role.size() + 1, name.size()));
-  bool is_known = true;
   if (!key.empty()) {
     KR_CO_TRY(const Digest fingerprint, Digest::from_hex(key));
     KR_CO_CHECK(co_await put(deps, metadata::kRevokedKeys.of(fingerprint.hex()), ""));
   } else if (!label.empty() && (role == "client" || role == "agent" || role == "node")) {
     if (role == "node" && label == deps->cluster->self)
       co_return fail(Code::kConflict, "a node cannot revoke itself; use another node with --host");
-    if (role == "node") is_known = std::ranges::count(deps->cluster->members(), label, &StatusMember::label) > 0;
+    const auto found = co_await find_certificate_holder(*deps, name);
+    if (!found && !accepts_unknown) co_return std::unexpected(found.error());
+    if (!found) warning = fmt::format("no {} is known as {}", role, label);
     if (role == "agent") {
       KR_CO_TRY(const auto reservation, co_await deps->metadata->settings().get(access::AgentNames::row_of(label)));
-      is_known = reservation.exists();
-      if (is_known) KR_CO_CHECK(co_await limit_revocation(deps, label, reservation));
+      if (reservation.exists()) KR_CO_CHECK(co_await limit_revocation(deps, label, reservation));
     }
     KR_CO_CHECK(co_await revoke_name(deps, name));
     // Frees the name, and makes enrolling again cost a token.
@@ -119,9 +120,7 @@ net::Task<Saved> revoke_certificate(Shared deps, Permissions::Certificate reques
                    "specify a key, or a name of the form client/NAME, agent/NAME or node/LABEL");
   }
   KR_CO_TRY(Saved answer, co_await behind(deps));
-  if (!is_known)
-    answer.warning = fmt::format("no {} is registered as {}; check the name with `kraken status`", role, label);
-  if (!warning.empty()) answer.warning = warning;
+  answer.warning = warning;
   if (role == "node") std::erase(answer.behind, label);
   co_return answer;
 }
@@ -134,7 +133,7 @@ net::Task<api::Revocations> list_revocations(Shared deps) {
 
 // ---- users and groups
 
-net::Task<Saved> put_user(Shared deps, http::Exchange& exchange, api::ByName request) {
+net::Task<Saved> put_user(Shared deps, http::Exchange& exchange, Permissions::User request) {
   const std::string& name = request.name;
   KR_CO_TRY(const std::string setting, Directory::user(name));
   KR_CO_TRY(const std::string hash, co_await exchange.read_all(kHashBytesMax));
@@ -144,7 +143,13 @@ net::Task<Saved> put_user(Shared deps, http::Exchange& exchange, api::ByName req
   access::Htpasswd alone;
   if (const auto good = alone.add(name, hash); !good)
     co_return fail(Code::kInvalidArgument, "{} {}", name, good.error().detail);
-  KR_CO_CHECK(co_await put(deps, setting, hash));
+  const auto change = [&](std::optional<std::string>& stored) -> Result<> {
+    if (stored && *stored != hash && !request.replace)
+      return fail(Code::kConflict, "user {} exists; pass --replace to change their password", name);
+    stored = hash;
+    return {};
+  };
+  KR_CO_CHECK(co_await deps->metadata->settings().update_text(setting, change));
   co_return co_await behind(deps);
 }
 
@@ -156,7 +161,7 @@ net::Task<Saved> change_password(Shared deps, http::Exchange& exchange) {
       !Directory::user(name) || deps->gate->has_issuer(head.subject.name))
     co_return fail(Code::kInvalidArgument,
                    "only a user who has logged in with a password of this cluster can change it");
-  co_return co_await put_user(std::move(deps), exchange, {name});
+  co_return co_await put_user(std::move(deps), exchange, {.name = name, .replace = true});
 }
 
 /// Somebody who gets the name later does not get his rights.
@@ -200,6 +205,7 @@ Result<> check_owns_group(const RightsDeps& deps, const RequestHead& head, const
 net::Task<Saved> change_group(bool enters, Shared deps, const RequestHead& head, Permissions::Member request) {
   KR_CO_TRY(std::string setting, Directory::member(request.name, request.who));
   KR_CO_CHECK(check_owns_group(*deps, head, request.name));
+  if (enters) KR_CO_CHECK(check_subject(request.who, deps->gate->issuers()));
   KR_CO_TRY(const Directory::Settings before, co_await settings_of(deps));
   KR_CO_CHECK(co_await put(deps, setting, enters ? std::optional(std::string()) : std::nullopt));
   KR_CO_TRY(Saved answer, co_await behind(deps));
@@ -236,6 +242,7 @@ net::Task<Saved> grant(Shared deps, const RequestHead& head, Permissions::Rule r
   const config::AccessRule rule{{request.repositories}, {request.to}, Directory::may_of(request.may)};
   KR_CO_TRY(const std::string name, Directory::rule(rule));
   KR_CO_CHECK(http::check_admin(head, rule.repositories.front()));
+  KR_CO_CHECK(check_subject(request.to, deps->gate->issuers()));
   const bool is_robot = request.to.starts_with(access::kRobotPrefix);
   if (is_robot && std::ranges::count(rule.may, "admin") > 0)
     co_return fail(Code::kInvalidArgument, "a robot cannot have admin, with which it could renew its token");

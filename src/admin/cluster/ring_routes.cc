@@ -2,6 +2,7 @@
 
 #include "consensus/group/node.h"
 #include "consensus/group/system_state.h"
+#include "src/access/gate.h"
 #include "src/admin/ask_nodes.h"
 #include "src/admin/cluster/fleet.h"
 #include "src/api/admin.h"
@@ -66,6 +67,10 @@ net::Task<std::string> adopt(const StatusDeps& cluster, api::Ring::Force request
 net::Task<std::string> finish_rollout(const StatusDeps& cluster) {
   const std::uint32_t next = group::kKnownVersion;
   if (auto serving = cluster.metadata->may_propose(); !serving) co_return refusal(std::move(serving));
+  // From the next version on, only stored rules count.
+  if (cluster.gate != nullptr && cluster.groups->membership().rollout.waits_for.empty())
+    if (auto stored = co_await cluster.gate->store_first_rules(cluster.metadata->settings()); !stored)
+      co_return refusal(std::move(stored));
   if (auto raised = co_await cluster.groups->raise_version(next); !raised) co_return refusal(std::move(raised));
   co_return fmt::format("cluster version {} is active; older binaries can no longer join\n", next);
 }

@@ -31,6 +31,12 @@ net::Task<Refusal> refusing_on_error(const Operation& operation, net::Task<Refus
   co_return registry::answer_of(refusal.error(), is_manifest ? registry::kManifestErrors : registry::kBlobErrors);
 }
 
+/// The agent does not know what anyone may read.
+net::Task<Refusal> keep_from_caches(Operation& operation) {
+  operation.is_private = [](const Operation& read) { return read.route.need != Need::nothing(); };
+  co_return std::nullopt;
+}
+
 /// What an approval allows. The agent knows no other permissions of its clients.
 void restrict_to_approval(Operation& operation, const std::vector<std::string>& listable_patterns = {}) {
   access::PatternSet listable;
@@ -164,6 +170,7 @@ http::Rules ClientGuard::rules() {
           rule(may_need_secret, &ClientGuard::check_pull_secret),
           rule(needs_review, &ClientGuard::check_permission),
           rule(may_see_other_teams, &ClientGuard::hide_names),
+          {[this](const Operation&) { return is_on(); }, keep_from_caches},
           registry::alias_rule(deps_.aliases),
           rule(reads_content, &ClientGuard::check_membership)};
 }

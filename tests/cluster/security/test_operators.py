@@ -1,6 +1,7 @@
 """The CLI, the web page and the audit log of a secured cluster."""
 
 import os
+import signal
 import ssl
 import subprocess
 from pathlib import Path
@@ -8,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.cluster.security.site import Site, openssl
-from tests.harness import request
+from tests.harness import request, wait_for
 from tests.harness.access import HASH, PASSWORD, basic
 from tests.harness.prerequisites import require
 
@@ -26,7 +27,7 @@ def test_root_on_a_packaged_node_needs_no_arguments_and_is_audited(site: Site, t
     commands = ["status", "config check", "user add carol", "grant user:carol pull x", "cert token --agents", "gc status", "rollout status", "task ls"]
     for command in [*commands, "explain access --as user:carol --repository x --verb pull"]:
         as_root = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc && exec "$@"', tmp_path, site.kraken, *command.split()]
-        done = subprocess.run(as_root, input="secret\n", env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, check=False)
+        done = subprocess.run(as_root, input=PASSWORD, env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, check=False)
         assert done.returncode == 0, done
 
     user, grant, token = (record for record in site.audit_records() if record["who"] == "node:origin0" and record["phase"] == "result")
@@ -58,7 +59,7 @@ def test_commands_report_only_what_is_true(site: Site) -> None:
         ("grant user:bob admin shared/*", "grant admin on 'PREFIX/**'"),
         (f"cert revoke {site.ca}", "root CA"),
     ):
-        done = site.cli(*command.split(), stdin="secret\n")
+        done = site.cli(*command.split(), stdin=PASSWORD)
         assert done.returncode != 0 and not done.stdout and reason in done.stderr, done
     site.must("revoke", "user:bob", "all", "shared/**")
 
@@ -69,8 +70,9 @@ def test_unusable_files_are_reported_and_block_changes(site: Site) -> None:
     users.write_text("alice:plain\n")
     audit.unlink()
     audit.symlink_to("/dev/full")
-    site.reload(site.node)
-    assert site.problems() >= {"users_file", "audit_log"}
+    site.node.running.send_signal(signal.SIGHUP)
+    wait_for(lambda: "config.not_reloaded" in site.node.log_text(), 20, "the reload is refused")
+    wait_for(lambda: site.problems() >= {"users_file", "audit_log"}, 20, "status names both files")
     check = site.cli("config", "check", site.node.config)
     assert check.returncode == 3 and "access.htpasswd" in check.stderr and "access.audit.file" in check.stderr
     for tls in (site.ci, site.context_of(site.node)):
