@@ -206,7 +206,7 @@ net::Task<registry::ManifestContent> Blobs::find_manifest(content::Permit permit
     KR_CO_CHECK(co_await names_.check(repository, found.digest));
   }
   auto content = co_await content_of(repository, found, tag != nullptr);
-  if (content || !found.stale) co_return content;
+  if (content || !found.stale || found.stale->is_backends) co_return content;
   // The tag may have moved away from a manifest that has been deleted since.
   const QualifiedTag name{repository, *tag};
   KR_CO_TRY(found, co_await tags_.find_strict(name));
@@ -219,6 +219,13 @@ net::Task<registry::ManifestContent> Blobs::get_stale(content::Permit permit, Ta
   KR_CO_TRY(auto found, co_await tags_.find_stale(name));
   auto getting = content_of(std::move(repository), std::move(found), true);
   co_return co_await std::move(getting);
+}
+
+net::Task<registry::ManifestContent> Blobs::get_upstream(content::Permit permit, TagName tag) {
+  KR_CO_TRY(Repository repository, permit.repository());
+  const QualifiedTag name{repository, std::move(tag)};
+  KR_CO_TRY(auto found, co_await tags_.find_upstream(name));
+  co_return co_await content_of(std::move(repository), std::move(found), true);
 }
 
 net::Task<registry::ManifestContent> Blobs::content_of(Repository repository, TagLookup::Found found, bool tagged) {
@@ -234,7 +241,7 @@ net::Task<registry::ManifestContent> Blobs::content_of(Repository repository, Ta
   const bool has_node = !found.stale || !found.stale->remembered;  // a merely busy one also calls its tags stale
   const bool has_many = manifest->references.size() > ImageLookup::kBatchBlobsMax;  // an earlier pull may have taken only some
   if ((is_new || has_many) && has_node && goes_direct()) images_.begin(repository.str(), digest, *manifest, direct_max_);
-  if (tagged && !found.stale) names_.confirm(repository, digest);
+  if (tagged && (!found.stale || found.stale->is_backends)) names_.confirm(repository, digest);
   names_.add_children(repository, digest, *manifest);
   std::string type = std::move(manifest->media_type);
   if (!names_its_type(*body)) {
@@ -242,7 +249,7 @@ net::Task<registry::ManifestContent> Blobs::content_of(Repository repository, Ta
     KR_CO_TRY(type, co_await std::move(asking));
   }
   if (!tagged && goes_direct() && names_.take_unreported(repository, digest)) scope_.spawn("agent.report_manifest", names_.report(repository, digest));
-  co_return registry::ManifestContent{digest, std::move(type), *std::move(body), 0, found.stale, std::move(found.pushed_as)};
+  co_return registry::ManifestContent{digest, std::move(type), *std::move(body), 0, found.stale, std::move(found.pushed_as), false, found.traits};
 }
 
 net::Task<registry::Page> Blobs::list(Repository repository, std::string after, std::size_t count) {

@@ -48,6 +48,7 @@ class Blobs final : public content::Blobs, public content::Manifests, public reg
  private:
   net::Task<registry::ManifestContent> get(content::Permit permit, registry::Reference reference) override;
   net::Task<registry::ManifestContent> get_stale(content::Permit permit, TagName tag) override;
+  net::Task<registry::ManifestContent> get_upstream(content::Permit permit, TagName tag) override;
   net::Task<std::string> read_named(std::string ns, Digest digest, std::uint64_t bytes_max);
   /// Waits until all of it is here, unless the disk has no room for it; a blob that came out wrong is fetched once more.
   net::Task<content::SourcePtr> fetch(std::string ns, Digest digest, Duration patience = std::chrono::hours(24));

@@ -22,7 +22,6 @@ using registry::PutOutcome;
 using registry::TagValue;
 
 constexpr const char* kRevisionHeader = "Kraken-Tag-Revision";
-constexpr Duration kHedgeDelay = std::chrono::milliseconds(1500);
 constexpr std::size_t kBodyBytesMax = 1u << 20;
 constexpr std::size_t kUnpagedMax = 100'000;  // names; stock has no bound, and no link to go on by
 
@@ -86,12 +85,8 @@ std::optional<std::string> Handlers::manifest_to_enclose(const http::RequestHead
 
 net::Task<> Handlers::get_tag(http::Exchange& exchange) {
   KR_CO_TRY(auto tag, tag_of(exchange));
-  KR_CO_TRY(const auto reads, reads_of(exchange.request()));
-  if (exchange.request().headers.has(registry::kHedgeHeader) && reads == Reads::kWithoutQuorum) {
-    // The other node is probably asking a backend, which should not get each request twice.
-    const auto local = co_await deps_.tags->get(tag, Reads::kReplica);
-    if (local && !local->value) KR_CO_CHECK(co_await net::sleep_for(kHedgeDelay));
-  }
+  KR_CO_TRY(auto reads, reads_of(exchange.request()));
+  if (exchange.request().query("upstream") == "true") reads = Reads::kUpstream;
   auto reading = deps_.tags->get(tag, reads);
   auto found = co_await std::move(reading);
   // A stale 404 proves nothing. Only a client that chose the mode knows to ask again.
@@ -111,6 +106,7 @@ net::Task<> Handlers::get_tag(http::Exchange& exchange) {
   if (deps_.pulls != nullptr && is_pull) deps_.pulls->resolved(tag);
   headers.add(kRevisionHeader, std::to_string(found->value->revision));
   if (found->value->pushed_as) headers.add(std::string(registry::kPushedAsHeader), found->value->pushed_as->str());
+  if (std::string traits = found->value->traits.str(); !traits.empty()) headers.add(std::string(registry::kTagTraitsHeader), std::move(traits));
   std::string body = found->value->digest.str();
   if (const auto manifest = manifest_to_enclose(exchange.request(), checked)) {
     headers.add("Vary", std::string(registry::kKnownManifestHeader));  // no cache may give this to a stock agent

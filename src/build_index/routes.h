@@ -6,7 +6,8 @@
 // Answers about a tag carry `Kraken-Tag-Revision`. Beyond stock: DELETE /tags/{tag}; GET /tags/{tag}?stale=true, a replica's own
 // word with or without a quorum, which says how old it may be (registry/answers.h "Kraken-Stale"), a 404 too.
 // What a tag or a listing is answered with while no quorum answers, `Deps::reads` says, or the request: Kraken-Tags: strict (503),
-// or stale_without_quorum (within a second, a replica's own word).
+// or stale_without_quorum (after an election's time, a replica's own word).
+// GET /tags/{tag}?upstream=true is for agents: the upstream's value of a tag that a pushed one hides.
 // With `Kraken-Known-Manifest` (registry/answers.h) a tag's manifest may come with it, which saves a pull one round trip.
 // Threads: handlers run on any loop. What Deps points to must outlive the server.
 
@@ -21,8 +22,9 @@ namespace kraken::build_index {
 
 enum class Reads : std::uint8_t {
   kStrict,         // linearizable, or kUnavailable
-  kWithoutQuorum,  // linearizable where a quorum answers within a second, else as some replica has it
+  kWithoutQuorum,  // linearizable where a quorum forms in time, else as some replica has it
   kReplica,        // as some replica has it
+  kUpstream,       // of one tag: as its upstream has it
 };
 
 /// Tags as the build-index needs them. Implemented over metadata (src/build_index/store.h).
@@ -31,7 +33,7 @@ class TagStore {
   virtual ~TagStore() = default;
   struct Seen {
     std::optional<registry::TagValue> value;   // none: no such tag
-    std::optional<registry::Staleness> stale;  // none: linearizable
+    std::optional<registry::Staleness> stale;  // none: linearizable, and confirmed by its upstream
   };
   virtual net::Task<Seen> get(QualifiedTag tag, Reads reads) = 0;
   /// Points the tag at a manifest that the cluster has, with its references (design §6 "Manifest push").

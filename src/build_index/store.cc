@@ -23,9 +23,11 @@ std::optional<TagValue> value_of(const std::optional<metadata::TagRow>& row) {
   return TagValue{row->digest, row->revision};
 }
 
-std::optional<TagValue> value_of(const metadata::TagFound& found) {
+std::optional<TagValue> value_of(const metadata::Client& client, const QualifiedTag& tag, const metadata::TagFound& found) {
   auto value = value_of(found.row);
-  if (value) value->pushed_as = found.pushed_as;
+  if (!value) return value;
+  value->pushed_as = found.pushed_as;
+  value->traits = metadata::traits_of(client, tag, *found.row);
   return value;
 }
 
@@ -82,16 +84,21 @@ net::Task<registry::Stands> stands(metadata::Client& metadata, QualifiedTag tag)
 
 net::Task<TagStore::Seen> ClusterTags::get(QualifiedTag tag, Reads reads) {
   if (reads == Reads::kReplica) {
-    KR_CO_TRY(const auto seen, co_await metadata_.get_tag_stale(std::move(tag.repository), std::move(tag.tag)));
-    co_return Seen{value_of(seen.found), stale_of(seen.how)};
+    KR_CO_TRY(const auto seen, co_await metadata_.get_tag_stale(tag.repository, tag.tag));
+    co_return Seen{value_of(metadata_, tag, seen.found), stale_of(seen.how)};
+  }
+  if (reads == Reads::kUpstream) {
+    KR_CO_TRY(const auto theirs, co_await metadata::find_upstream_tag(metadata_, tag));
+    co_return Seen{value_of(metadata_, tag, theirs), std::nullopt};
   }
   metadata::Available now(metadata_);
   metadata::Client& metadata = reads == Reads::kStrict ? metadata_ : now.client();
   KR_CO_TRY(auto found, co_await metadata.get_tag(tag.repository, tag.tag));
   if (!now.stale()) {
-    KR_CO_TRY(found, co_await metadata::follow_backend(metadata_, std::move(tag.repository), std::move(tag.tag), std::move(found)));
+    KR_CO_TRY(found, co_await metadata::follow_backend(metadata_, tag.repository, tag.tag, std::move(found)));
   }
-  co_return Seen{value_of(found), stale_of(now.stale())};
+  const bool is_unconfirmed = found.row && found.is_unconfirmed;
+  co_return Seen{value_of(metadata_, tag, found), is_unconfirmed ? registry::Staleness::of_backend({}) : stale_of(now.stale())};
 }
 
 net::Task<PutOutcome> ClusterTags::put(QualifiedTag tag, Digest digest, Precondition precondition, std::string actor) {

@@ -43,8 +43,9 @@ Result<Checked> Store::check(Permit permit, const Digest& digest) const {
 net::Task<ManifestContent> Store::manifest(Permit permit, Reference reference, Consistency consistency) const {
   const auto* const tag = std::get_if<TagName>(&reference);
   if (tag == nullptr) KR_CO_CHECK(allows(permit, std::get<Digest>(reference)));
-  auto reading = tag != nullptr && consistency == Consistency::kStale ? manifests_.get_stale(permit, *tag)
-                                                                      : manifests_.get(permit, reference);
+  auto reading = tag == nullptr || consistency == Consistency::kConfigured ? manifests_.get(permit, reference)
+                 : consistency == Consistency::kStale                      ? manifests_.get_stale(permit, *tag)
+                                                                           : manifests_.get_upstream(permit, *tag);
   KR_CO_TRY(ManifestContent found, co_await std::move(reading));
   KR_CO_CHECK(allows(permit, found.digest));
   co_return found;

@@ -10,6 +10,7 @@
 #include "src/content/source.h"
 #include "src/core/block_list.h"
 #include "src/core/digest_name.h"
+#include "src/core/tag_traits.h"
 
 namespace kraken::content {
 
@@ -28,6 +29,7 @@ struct Staleness {
 enum class Consistency : std::uint8_t {
   kConfigured,  // linearizable, unless `node.tags` or `agent.tags` allows a fallback
   kStale,       // what some replica has
+  kUpstream,    // what the upstream has under a tag that hides it
 };
 
 struct ManifestContent {
@@ -38,6 +40,7 @@ struct ManifestContent {
   std::optional<Staleness> stale = std::nullopt;       // none: linearizable
   std::optional<DigestName> pushed_as = std::nullopt;  // the SHA-512 by which it was pushed with the tag
   bool is_cached = false;                              // from an upstream; only nodes know
+  TagTraits tag = {};
 };
 
 struct ReadOptions {
@@ -87,6 +90,9 @@ class Manifests {
   friend class Store;
   virtual net::Task<ManifestContent> get(Permit permit, Reference reference) = 0;
   virtual net::Task<ManifestContent> get_stale(Permit permit, TagName tag) = 0;
+  virtual net::Task<ManifestContent> get_upstream(Permit /*permit*/, TagName tag) {
+    co_return fail(Code::kNotFound, "tag {} has no upstream", tag.str());
+  }
   virtual net::Task<bool> is_absent_locally(Permit /*permit*/, Reference /*reference*/) { co_return false; }
   virtual bool has_upstream(const Repository& /*repository*/) const { return false; }
 };

@@ -8,6 +8,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kCommitTtl = 30s;
+constexpr Duration kSharedFor = 1s;
 constexpr Duration kPollTtl = 1min;
 constexpr std::size_t kCommitDigits = 40;
 constexpr Duration kImportWaitMax = 10min;
@@ -18,17 +19,32 @@ std::string cache_key(const Repository& repository, const std::string& revision)
 
 }  // namespace
 
-net::Task<Revisions::Found> Revisions::find(const content::Permit& permit, Request request) {
-  if (auto known = by_commit_.find(cache_key(request.repository, request.revision), system_clock().wall()))
-    co_return Found{.revision = *std::move(known)};
+net::Task<Revisions::Found> Revisions::find(const content::Permit& permit, Request request, std::string file_request) {
+  const std::string key = cache_key(request.repository, request.revision);
+  if (auto known = by_commit_.find(key, system_clock().wall())) co_return Found{.revision = *std::move(known)};
+  if (const auto last = by_branch_.find(key, system_clock().wall()); last && begins_sharing(*last, file_request))
+    co_return last->found;
   Result<Found> found = Found{ImportState::kNoRevision};
   if (const auto digest = Digest::from_hex(request.revision)) {
     found = co_await read(permit, request, *digest, false);
   } else if (const auto tag = tag_of(request.revision)) {
     found = co_await find_tag(permit, request, *tag);
   }
-  if (!found && found.error().code == Code::kNotFound) co_return Found{ImportState::kNoRevision};
+  if (!found && found.error().code == Code::kNotFound) found = Found{ImportState::kNoRevision};
+  if (!found) co_return found;
+  const Lookup lookup{*found, ++lookups_};
+  const WallTime now = system_clock().wall();
+  by_branch_.add(key, lookup, now + (found->is_mirrored ? kSharedFor : Duration::zero()), now);
+  if (found->is_mirrored) begins_sharing(lookup, file_request);
   co_return found;
+}
+
+bool Revisions::begins_sharing(const Lookup& lookup, const std::string& file_request) {
+  const std::string key = Digest::of(fmt::format("{} {}", lookup.serial, file_request)).hex();
+  const WallTime now = system_clock().wall();
+  if (file_request.empty() || sharing_.find(key, now)) return false;
+  sharing_.add(key, true, now + kSharedFor, now);
+  return true;
 }
 
 net::Task<Revisions::Found> Revisions::find_file(const content::Permit& permit, Request request,
@@ -52,15 +68,19 @@ net::Task<Revisions::Found> Revisions::find_tag(const content::Permit& permit, R
   if (last && system_clock().wall() < last->at + kPollTtl && last->reference != "latest")
     if (auto found = co_await read_polled(permit, request, tag, last->reference)) co_return found;
 
-  const auto polled = co_await await_import({{request.repository, tag}, request.name, true});
+  const ImportRequest wanted{{request.repository, tag}, request.name, true};
+  const auto polled = co_await await_import(wanted);
   if (polled && polled->state != ImportState::kReady) co_return Found{polled->state};
   if (!polled && (polled.error().code == Code::kTooLarge || polled.error().code == Code::kInvalidArgument))
     co_return std::unexpected(polled.error());
   // Even if no node responds, an agent may remember the tag.
   const std::string reference = polled ? polled->reference : last ? last->reference : "";
   auto found = co_await read_polled(permit, request, tag, reference);
-  // The first read may have ended while the nodes were waiting for a silent hub.
-  if (!found && polled && found.error().retryable()) found = co_await read_polled(permit, request, tag, reference);
+  // The first read may have ended while the nodes were waiting for a silent hub, or importing a new commit.
+  if (!found && polled && found.error().retryable()) {
+    KR_CO_CHECK(co_await await_import(wanted));
+    found = co_await read_polled(permit, request, tag, reference);
+  }
   if (!found && !polled && polled.error().code != Code::kUnsupported) co_return std::unexpected(polled.error());
   if (found) remember({request.repository, tag}, reference);
   co_return found;
@@ -95,13 +115,17 @@ net::Task<Revisions::Found> Revisions::read(const content::Permit& permit, Reque
     KR_CO_TRY(revision->content, co_await listings_.expand(*revision->content, read_blob));
     revision->is_listing = true;
   }
-  if (!part.empty()) co_return Found{.revision = revision};
+  Found found{.revision = revision, .stale = manifest.stale, .is_mirrored = manifest.tag.is_mirrored};
+  if (!part.empty()) co_return found;
 
   // Clients ask for the commit next, so it must lead to this manifest. In a copy of an import it may not.
   bool is_tagged = tag != nullptr && is_commit(commit);
   if (is_tagged && commit != tag->str()) {
     const auto known = by_commit_.find(cache_key(repository, commit), system_clock().wall());
-    if (known && (*known)->manifest == manifest.digest) co_return Found{.revision = *known};
+    if (known && (*known)->manifest == manifest.digest) {
+      found.revision = *known;
+      co_return found;
+    }
     const auto tagged = co_await store_.manifest(permit, tag_of(commit).value());
     is_tagged = tagged && tagged->digest == manifest.digest;
   }
@@ -111,7 +135,7 @@ net::Task<Revisions::Found> Revisions::read(const content::Permit& permit, Reque
     remember({repository, tag_of(revision->commit).value()}, manifest.digest.str());
   const WallTime now = system_clock().wall();
   by_commit_.add(cache_key(repository, revision->commit), revision, now + kCommitTtl, now);
-  co_return Found{.revision = revision};
+  co_return found;
 }
 
 }  // namespace kraken::hub

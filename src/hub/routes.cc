@@ -47,8 +47,9 @@ class View {
       co_return co_await exchange.reply(200, {}, "OK");
     if (!found->revision) co_return co_await registry::send(exchange, not_available(request, found->state));
     note_use(request, *found->revision);
-    if (is_for_file(request)) co_return co_await serve_file(exchange, *permit, request, *found->revision);
+    if (is_for_file(request)) co_return co_await serve_file(exchange, *permit, request, *found);
     auto answer = co_await api_response(exchange, *permit, request, *found->revision);
+    if (answer && found->stale) registry::add_stale_headers(answer->headers, *found->stale);
     co_return co_await registry::send(exchange, answer ? *std::move(answer) : failure(answer.error()));
   }
 
@@ -63,13 +64,17 @@ class View {
       if (!checked && checked.error().code == Code::kNotFound) co_return Revisions::Found{ImportState::kNoRevision};
       KR_CO_CHECK(checked);
     }
-    KR_CO_TRY(auto found, co_await revisions_.find(permit, request));
+    const std::string file_request =
+        is_for_file(request) ? fmt::format("{} {} {}", head.method_name, head.path, head.headers.first("Range")) : "";
+    KR_CO_TRY(auto found, co_await revisions_.find(permit, request, file_request));
     if (!found.revision) co_return found;
     KR_CO_CHECK(store_.check(permit, found.revision->manifest));
     const artifact::File* const file = found.revision->content->find(request.path);
     if (file == nullptr || !found.revision->is_listing || !is_for_file(request)) co_return found;
     note_use(request, *found.revision);
-    co_return co_await revisions_.find_file(permit, request, *found.revision, *file);
+    KR_CO_TRY(auto of_file, co_await revisions_.find_file(permit, request, *found.revision, *file));
+    registry::add_staleness(of_file.stale, found.stale);
+    co_return of_file;
   }
 
   /// Long lists are formatted off the loop.
@@ -106,23 +111,26 @@ class View {
   }
 
   net::Task<> serve_file(http::Exchange& exchange, const content::Permit& permit, const Request& request,
-                         const Revision& revision) {
+                         const Revisions::Found& found) {
+    const Revision& revision = *found.revision;
     const http::RequestHead& head = exchange.request();
     const artifact::File* const file = revision.content->find(request.path);
     if (file == nullptr) co_return co_await registry::send(exchange, no_entry(request, revision));
     if (const auto allowed = store_.check(permit, file->digest); !allowed)
       co_return co_await registry::send(exchange, failure(allowed.error()));
+    http::Headers headers = file_headers(revision, *file);
+    if (found.stale) registry::add_stale_headers(headers, *found.stale);
     if (request.kind == Request::Kind::kRaw && (file->bytes > kRawBytesMax || artifact::is_weight(file->path)))
-      co_return co_await exchange.reply(200, file_headers(revision, *file), lfs_pointer(*file));
+      co_return co_await exchange.reply(200, std::move(headers), lfs_pointer(*file));
     if (head.method == http::Method::kHead) {
-      KR_CO_CHECK(co_await exchange.start(200, file_headers(revision, *file), file->bytes));
+      KR_CO_CHECK(co_await exchange.start(200, std::move(headers), file->bytes));
       co_return co_await exchange.finish();
     }
     FileSource source{*file, [&] { return open(head, permit, file->digest); }};
     if (deps_.is_cached && !deps_.is_cached(file->digest))
       source.peek = [&](http::Range range) { return deps_.imports->excerpt(permit, file->digest, range); };
     if (!revision.content->hub_id.empty()) source.unverified = deps_.unverified.get();
-    co_return co_await send_file(exchange, file_headers(revision, *file), std::move(source));
+    co_return co_await send_file(exchange, std::move(headers), std::move(source));
   }
 
   net::Task<content::SourcePtr> open(const http::RequestHead& head, content::Permit permit, Digest digest) {

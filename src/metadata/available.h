@@ -6,8 +6,9 @@
 //   KR_CO_TRY(auto found, co_await metadata.client().get_tag(..));
 //   if (metadata.stale()) ..                                        // how old the oldest of its answers may be
 //
-// Only the first read waits for a quorum that is not there. The next ones ask the replica first, and the quorum only
-// where the replica has heard a leader: Raft's beats find out that the quorum is back.
+// An election is no lack of a quorum, so a replica is believed only after three election timeouts without a leader.
+// Only the first read waits for that. The next ones ask the replica first, and the quorum only where the replica has
+// heard a leader: Raft's beats find out that the quorum is back.
 //
 // Threads: as Client; the reads of one request may run at the same time, on one loop.
 
@@ -22,19 +23,22 @@ namespace kraken::metadata {
 /// Whether a read found no quorum a moment ago. One for all copies of a Client; threads: any.
 class QuorumLack {
  public:
-  void found();
-  bool recent() const;
+  /// Reads that wait out an election take no hint from those that do not.
+  void found(bool waited_out_election);
+  bool recent(bool waits_out_election) const;
 
  private:
   std::atomic<Duration::rep> until_{Duration::min().count()};
+  std::atomic<Duration::rep> beyond_election_until_{Duration::min().count()};
 };
 
 class Available {
  public:
-  /// `client` outlives this. A read falls back within a second. If no replica can answer, it continues as a strict
+  /// `client` outlives this. A read waits out an election. If no replica can answer, it continues as a strict
   /// read.
   explicit Available(const Client& client);
-  /// For a caller with a fallback of its own: a read falls back after `patience`, or fails if no replica can answer.
+  /// For what never changes: a read falls back after `patience`, also during an election, or fails if no replica can
+  /// answer.
   Available(const Client& client, Duration patience);
   Available(const Available&) = delete;
   Available& operator=(const Available&) = delete;
@@ -47,17 +51,20 @@ class Available {
  private:
   class EitherPort final : public Port {
    public:
-    EitherPort(Port& below, QuorumLack& lack, Duration patience, bool ends_strict)
-        : below_(below), lack_(lack), patience_(patience), ends_strict_(ends_strict) {}
+    EitherPort(Port& below, QuorumLack& lack, Duration patience, bool waits_out_election)
+        : below_(below), lack_(lack), patience_(patience), waits_out_election_(waits_out_election) {}
     net::Task<std::string> propose(ShardId shard, std::string command, Duration deadline) override;
     net::Task<std::string> query(ShardId shard, std::string query, Read read, Duration deadline) override;
     std::optional<Staleness> stale;
 
    private:
+    /// Of a replica that has heard no leader for `age`.
+    bool believes(Duration age, Duration waited, Duration patience, bool lacked) const;
+
     Port& below_;
     QuorumLack& lack_;
     const Duration patience_;
-    const bool ends_strict_;
+    const bool waits_out_election_;
   };
 
   const Client& strict_;

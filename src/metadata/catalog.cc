@@ -9,6 +9,30 @@ bool has_upstream(const Client& client, const Repository& repository) {
   return importer != nullptr && importer->has_upstream(repository);
 }
 
+Result<> check_writable(const Client& client, const Repository& repository) {
+  const Importer* const importer = client.options().importer;
+  return importer == nullptr ? Result<>() : importer->check_writable(repository);
+}
+
+TagTraits traits_of(const Client& client, const QualifiedTag& name, const TagRow& row) {
+  const Importer* const importer = client.options().importer;
+  const auto protection = client.protection(name.repository, name.tag);
+  const bool is_cached = row.provenance.is_cached();
+  return {.is_immutable = row.revision != 0 && protection.from_overwrite && protection.from_delete,
+          .is_mirrored = is_cached,
+          .hides_upstream = !row.provenance.is_imported() && importer != nullptr && importer->is_mirrored(name)};
+}
+
+net::Task<TagFound> find_upstream_tag(Client& client, QualifiedTag name) {
+  TagFound found;
+  Importer* const importer = client.options().importer;
+  if (importer == nullptr) co_return found;
+  const auto digest = co_await importer->upstream_tag(std::move(name));
+  if (!digest && digest.error().code != Code::kNotFound) co_return std::unexpected(digest.error());
+  if (digest) found.row = TagRow{.digest = *digest, .provenance = {.origin = Origin::kCached}};
+  co_return found;
+}
+
 net::Task<TagFound> find_tag(Client& client, Repository repository, TagName tag, Intent intent) {
   KR_CO_TRY(TagFound found, co_await client.get_tag(repository, tag));
   co_return co_await follow_backend(client, std::move(repository), std::move(tag), std::move(found), intent);

@@ -4,12 +4,13 @@
 //
 // Threads: any loop. The client outlives each call.
 
+#include "src/core/tag_traits.h"
 #include "src/metadata/client.h"
 
 namespace kraken::metadata {
 
 enum class Intent : std::uint8_t {
-  kRead,    // may use a recent answer of the backend, and may return a row (revision 0) before it is committed
+  kRead,    // may use an answer within its backend's period, and may return a row (revision 0) before it is committed
   kChange,  // asks the backend, and waits for the row
 };
 
@@ -26,6 +27,12 @@ class Importer {
   virtual ~Importer() = default;
   /// `known` is absent or imported. Returns what the tag is now.
   virtual net::Task<TagFound> tag(Repository repository, TagName tag, TagFound known, Intent intent) = 0;
+  /// The upstream's value, whatever the catalog has. kNotFound.
+  virtual net::Task<Digest> upstream_tag(QualifiedTag name) = 0;
+  /// Whether an upstream serves tags of this name.
+  virtual bool is_mirrored(const QualifiedTag& name) const = 0;
+  /// kDenied: the name belongs to an upstream.
+  virtual Result<> check_writable(const Repository& repository) const = 0;
   /// `is_listed`: a tag or referrer list of the repository points to it, so it needs no other proof. kNotFound.
   virtual net::Task<ManifestRow> manifest(Repository repository, Digest digest, Intent intent, bool is_listed) = 0;
   virtual bool has_upstream(const Repository& repository) const = 0;
@@ -44,7 +51,12 @@ class Importer {
 
 /// Whether the cluster caches the repository from a backend that it only reads.
 bool has_upstream(const Client& client, const Repository& repository);
+/// As Importer has it.
+Result<> check_writable(const Client& client, const Repository& repository);
+TagTraits traits_of(const Client& client, const QualifiedTag& name, const TagRow& row);
 net::Task<TagFound> find_tag(Client& client, Repository repository, TagName tag, Intent intent = Intent::kRead);
+/// For a tag that hides its upstream's: the upstream's value, as a row that is never committed.
+net::Task<TagFound> find_upstream_tag(Client& client, QualifiedTag name);
 /// The second half of find_tag, for a caller that has read the row.
 net::Task<TagFound> follow_backend(Client& client, Repository repository, TagName tag, TagFound found,
                                    Intent intent = Intent::kRead);

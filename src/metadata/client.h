@@ -61,6 +61,8 @@ class Settings;  // settings.h
 struct ClientOptions {
   Duration read_deadline = std::chrono::seconds(6);
   Duration write_deadline = std::chrono::seconds(10);
+  /// The longest election timeout (available.h).
+  Duration election_max = std::chrono::seconds(1);
   /// 64 random bits for push ids; empty: the kernel's.
   std::function<std::uint64_t()> random = {};
   /// Asked before each proposal, which fails with its error. Empty: yes.
@@ -120,6 +122,7 @@ struct TagFound {
   /// Deleted while a backend may still have it: 404, and must not be read through.
   bool tombstone = false;
   std::optional<DigestName> pushed_as = std::nullopt;  // the manifest's name, where it was pushed with the tag by a SHA-512
+  bool is_unconfirmed = false;  // by its upstream, which failed or was slow
 };
 
 /// How old a replica's own word may be (port.h).

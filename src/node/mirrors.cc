@@ -13,6 +13,22 @@
 #include "storage/backend/factory.h"
 
 namespace kraken::node {
+namespace {
+
+bool adds_content(const http::Operation& operation) {
+  using enum http::Action;
+  return http::Actions(kStartUpload, kContinueUpload, kPutManifest, kSetTag).has(operation.route.action) &&
+         !operation.is_read() && operation.method != http::Method::kDelete && Repository::parse(operation.repository);
+}
+
+net::Task<http::Refusal> refuse_upstream_name(const backend::Backends* backends, const http::Operation& operation) {
+  static const backend::Backends none;
+  KR_CO_TRY(const Repository repository, Repository::parse(operation.repository));
+  KR_CO_CHECK((backends != nullptr ? *backends : none).check_writable(repository));
+  co_return std::nullopt;
+}
+
+}  // namespace
 
 Mirrors::Mirrors(backend::Backends* backends, const config::NodeConfig& config,
                  std::function<std::vector<std::string>()> own_hosts)
@@ -46,8 +62,11 @@ std::set<std::string> Mirrors::own_names() const {
 }
 
 bool Mirrors::rejects_unknown() const {
-  return settings_.reject_unknown_ns || std::ranges::count(settings_.mirrors, config::kEveryRegistry) > 0;
+  return !settings_.names.empty() || !settings_.mirrors.empty() ||
+         (backends_ != nullptr && !backends_->upstream_hosts().empty());
 }
+
+http::Rule Mirrors::push_rule() const { return {adds_content, std::bind_front(refuse_upstream_name, backends_)}; }
 
 net::Task<std::optional<Repository>> Mirrors::find(std::string host, Repository repository) {
   if (backends_ != nullptr) {
@@ -56,7 +75,8 @@ net::Task<std::optional<Repository>> Mirrors::find(std::string host, Repository 
   }
   const std::scoped_lock lock(mutex_);
   if (rejects_unknown() && !own_names().contains(backend::canonical_host(host)))
-    co_return fail(Code::kNotFound, "no upstream registry is configured for this `ns`");
+    co_return fail(Code::kNotFound,
+                   "`ns` names neither this cluster (registry.names) nor one of its upstream registries");
   co_return std::nullopt;
 }
 

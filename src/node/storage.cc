@@ -55,9 +55,10 @@ Result<void> Storage::open() {
   if (external_.backends) {
     external_.backends->set_hub_catalog(*hub_importer);
     importer = std::make_unique<blobs::BackendImporter>(*external_.backends, *metadata_.client, *blobs, *upstream_lists,
-                                                        manifest_reader(), *runtime_.jobs_loop,
+                                                        *hub_importer, manifest_reader(), *runtime_.jobs_loop,
                                                         config_.build_index.upstream_tag_ttl);
     metadata_.client->set_importer(importer.get());
+    misplaced_tags = std::make_unique<tasks::MisplacedTags>(*metadata_.client, *external_.backends);
   }
   return {};
 }
@@ -65,6 +66,7 @@ Result<void> Storage::open() {
 void Storage::start() {
   if (external_.backend_health) runtime_.watching->spawn("node.backends", external_.backend_health->run());
   if (external_.upstreams) runtime_.watching->spawn("node.upstreams", external_.upstreams->run());
+  if (misplaced_tags) runtime_.watching->spawn("node.misplaced_tags", misplaced_tags->run());
 }
 
 void Storage::stop() {

@@ -13,6 +13,7 @@
 #include "src/node/metadata.h"
 #include "src/proxy/cluster_blobs.h"
 #include "src/proxy/cluster_manifests.h"
+#include "src/tasks/misplaced_tags.h"
 #include "storage/blob/store.h"
 
 namespace kraken::node {
@@ -42,6 +43,7 @@ class Storage {
   std::unique_ptr<content::Store> content;
   std::unique_ptr<blobs::BackendImporter> importer;  // null without backends
   std::unique_ptr<hub::Importer> hub_importer;
+  std::unique_ptr<tasks::MisplacedTags> misplaced_tags;  // null without backends
 
  private:
   std::vector<ring::Address> nodes_before(const Digest& key) const;

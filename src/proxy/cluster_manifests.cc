@@ -71,32 +71,49 @@ net::Task<metadata::ManifestRow> ClusterManifests::row_of(metadata::Client& meta
 net::Task<registry::ManifestContent> ClusterManifests::get(content::Permit permit, registry::Reference reference) {
   KR_CO_TRY(Repository repository, permit.repository());
   metadata::Available now(metadata_);
-  auto reading = read(without_quorum_ ? now.client() : metadata_, repository, reference);
+  auto reading = read(without_quorum_ ? &now : nullptr, repository, reference);
   auto content = co_await std::move(reading);
   // A replica that lacks it proves nothing.
-  if (!content && now.stale()) co_return co_await read(metadata_, std::move(repository), std::move(reference));
-  if (content) content->stale = stale_of(now.stale());
+  if (!content && now.stale()) co_return co_await read(nullptr, std::move(repository), std::move(reference));
+  if (content && now.stale()) content->stale = stale_of(now.stale());
   co_return content;
 }
 
-net::Task<registry::ManifestContent> ClusterManifests::read(metadata::Client& metadata, Repository repository, registry::Reference reference) {
+net::Task<registry::ManifestContent> ClusterManifests::read(metadata::Available* lenient, Repository repository, registry::Reference reference) {
+  metadata::Client& metadata = lenient != nullptr ? lenient->client() : metadata_;
   const auto* tag = std::get_if<TagName>(&reference);
   if (tag == nullptr) {
     auto getting = content_of(metadata, std::move(repository), {std::get<Digest>(reference), 0}, false);
     co_return co_await std::move(getting);
   }
-  auto reading = metadata::find_tag(metadata, repository, *tag);
-  KR_CO_TRY(const auto found, co_await std::move(reading));
-  auto value = value_of(found.row);
-  if (!value) co_return fail(Code::kNotFound, "tag {}:{} not found", repository.str(), tag->str());
-  value->pushed_as = found.pushed_as;
-  KR_CO_TRY(auto content, co_await content_of(metadata, repository, *value, true));
-  if (value->revision == 0 && found.row->provenance.origin == metadata::Origin::kAdopted) {
+  KR_CO_TRY(auto found, co_await metadata.get_tag(repository, *tag));
+  if (lenient == nullptr || !lenient->stale()) {
+    KR_CO_TRY(found, co_await metadata::follow_backend(metadata_, repository, *tag, std::move(found)));
+  }
+  KR_CO_TRY(auto content, co_await content_of_tag(metadata, QualifiedTag{repository, *tag}, found));
+  if (found.row->revision == 0 && found.row->provenance.origin == metadata::Origin::kAdopted) {
     // Only the committed row has the tag's SHA-512 name. Its import was waiting for the same manifest.
     const auto imported = co_await net::with_deadline(kRecheckTimeout, metadata::find_tag(metadata_, repository, *tag, metadata::Intent::kChange));
     if (imported && imported->row && imported->row->digest == content.digest) content.pushed_as = imported->pushed_as;
   }
   co_return content;
+}
+
+net::Task<registry::ManifestContent> ClusterManifests::content_of_tag(metadata::Client& metadata, QualifiedTag name, metadata::TagFound found) {
+  auto value = value_of(found.row);
+  if (!value) co_return fail(Code::kNotFound, "tag {} not found", name.str());
+  value->pushed_as = found.pushed_as;
+  KR_CO_TRY(auto content, co_await content_of(metadata, name.repository, *value, true));
+  content.tag = metadata::traits_of(metadata_, name, *found.row);
+  if (found.is_unconfirmed) content.stale = registry::Staleness::of_backend({});
+  co_return content;
+}
+
+net::Task<registry::ManifestContent> ClusterManifests::get_upstream(content::Permit permit, TagName tag) {
+  KR_CO_TRY(Repository repository, permit.repository());
+  const QualifiedTag name{std::move(repository), std::move(tag)};
+  KR_CO_TRY(auto found, co_await metadata::find_upstream_tag(metadata_, name));
+  co_return co_await content_of_tag(metadata_, name, std::move(found));
 }
 
 net::Task<bool> ClusterManifests::is_absent_locally(content::Permit permit, registry::Reference reference) {
@@ -114,11 +131,9 @@ net::Task<registry::ManifestContent> ClusterManifests::get_stale(content::Permit
   KR_CO_TRY(Repository repository, permit.repository());
   auto reading = metadata_.get_tag_stale(repository, tag);
   KR_CO_TRY(const auto seen, co_await std::move(reading));
-  auto value = value_of(seen.found.row);
   // A replica that lacks it proves nothing.
-  if (!value) co_return fail(Code::kUnavailable, "tag {}:{} is unknown to a possibly stale replica", repository.str(), tag.str());
-  value->pushed_as = seen.found.pushed_as;
-  auto getting = content_of(metadata_, std::move(repository), *value, true);
+  if (!seen.found.row) co_return fail(Code::kUnavailable, "tag {}:{} is unknown to a possibly stale replica", repository.str(), tag.str());
+  auto getting = content_of_tag(metadata_, QualifiedTag{repository, tag}, seen.found);
   KR_CO_TRY(auto content, co_await std::move(getting));
   content.stale = stale_of(seen.how);
   co_return content;

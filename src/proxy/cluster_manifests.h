@@ -1,11 +1,12 @@
 #pragma once
 // The registry's manifests and tags over the replicated metadata. A manifest is a blob and a row of its repository: it
 // exists where the row does, and its bytes come from the blobs. Reads are linearizable; `without_quorum`: or, where no quorum
-// answers within a second, a replica's own word, which says its age, and is never a 404. `elsewhere`: the names that only a
+// forms in time, a replica's own word, which says its age, and is never a 404. `elsewhere`: the names that only a
 // backend has; null: there are none.
 // Threads: any. What is passed to the constructor outlives it.
 
 #include "src/blobs/backends/backend_names.h"
+#include "src/metadata/available.h"
 #include "src/metadata/catalog.h"
 #include "src/metadata/client.h"
 #include "src/metadata/manifest_push.h"
@@ -28,11 +29,14 @@ class ClusterManifests final : public content::Manifests, public registry::Manif
  private:
   net::Task<registry::ManifestContent> get(content::Permit permit, registry::Reference reference) override;
   net::Task<registry::ManifestContent> get_stale(content::Permit permit, TagName tag) override;
+  net::Task<registry::ManifestContent> get_upstream(content::Permit permit, TagName tag) override;
   net::Task<bool> is_absent_locally(content::Permit permit, registry::Reference reference) override;
   bool has_upstream(const Repository& repository) const override { return metadata::has_upstream(metadata_, repository); }
 
+  /// Strictly, unless there is a `lenient`.
+  net::Task<registry::ManifestContent> read(metadata::Available* lenient, Repository repository, registry::Reference reference);
   // As `metadata` reads, which is metadata_ or a client that does without a quorum.
-  net::Task<registry::ManifestContent> read(metadata::Client& metadata, Repository repository, registry::Reference reference);
+  net::Task<registry::ManifestContent> content_of_tag(metadata::Client& metadata, QualifiedTag name, metadata::TagFound found);
   /// The row's media type; kNotFound where the repository has no such manifest.
   net::Task<metadata::ManifestRow> row_of(metadata::Client& metadata, Repository repository, Digest digest, bool tagged);
   net::Task<registry::ManifestContent> content_of(metadata::Client& metadata, Repository repository, registry::TagValue value, bool tagged);

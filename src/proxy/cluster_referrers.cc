@@ -40,8 +40,8 @@ net::Task<> ClusterReferrers::describe(Repository repository, registry::Referrer
 }
 
 /// Entries of the repository's own manifests that name no other subject.
-net::Task<std::optional<std::vector<registry::Referrer>>> ClusterReferrers::in_fallback_tag(Repository repository,
-                                                                                            DigestName subject) {
+net::Task<std::optional<std::vector<registry::Referrer>>> ClusterReferrers::in_fallback_tag(
+    Repository repository, DigestName subject, std::optional<registry::Staleness>& stale) {
   std::vector<registry::Referrer> found;
   auto tag = TagName::parse(fallback_tag(subject));
   if (!tag) co_return found;
@@ -51,6 +51,7 @@ net::Task<std::optional<std::vector<registry::Referrer>>> ClusterReferrers::in_f
   if (!content && content.error().code == Code::kNotFound) co_return found;
   if (!content && (co_await store_.is_absent_locally(permit, *tag)).value_or(false)) co_return std::nullopt;
   if (!content) co_return std::unexpected(content.error());
+  if (!stale) stale = content->stale;
   const nlohmann::json index = nlohmann::json::parse(content->body, nullptr, false);
   const auto entries = index.is_object() ? index.find("manifests") : index.end();
   if (!index.is_object() || entries == index.end() || !entries->is_array()) co_return found;
@@ -134,7 +135,7 @@ net::Task<registry::ReferrersPage> ClusterReferrers::list(Repository repository,
     page.referrers.push_back(std::move(one));
   }
 
-  KR_CO_TRY(auto tagged, co_await in_fallback_tag(repository, subject));
+  KR_CO_TRY(auto tagged, co_await in_fallback_tag(repository, subject, page.stale));
   std::optional<Error> problem;
   if (!imported) problem = imported.error();
   if (imported && !imported->exists && !tagged)

@@ -19,8 +19,9 @@ class ClusterReferrers final : public registry::Referrers {
 
  private:
   net::Task<> describe(Repository repository, registry::Referrer& referrer);
-  /// None: the cluster lacks the tag, and its backend cannot be asked.
-  net::Task<std::optional<std::vector<registry::Referrer>>> in_fallback_tag(Repository repository, DigestName subject);
+  /// None: the cluster lacks the tag, and its backend cannot be asked. Sets `stale` if the tag is.
+  net::Task<std::optional<std::vector<registry::Referrer>>> in_fallback_tag(Repository repository, DigestName subject,
+                                                                            std::optional<registry::Staleness>& stale);
   /// How current the catalog's list is. `problem`: why the backend's is not all in it. kUnavailable: it may be a part.
   net::Task<std::optional<registry::Staleness>> judge(Repository repository, DigestName subject,
                                                       std::optional<Error> problem);

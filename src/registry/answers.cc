@@ -11,6 +11,8 @@ namespace kraken::registry {
 
 namespace {
 
+constexpr const char* kBackendWarning = "110 kraken \"stale: the backend of this repository has not confirmed this\"";
+
 std::string_view code_of(const Error& error, ErrorNames names) {
   switch (error.code) {
     case Code::kNotFound:
@@ -115,7 +117,7 @@ net::Task<> send(http::Exchange& exchange, http::Answer answer) {
 void add_stale_headers(http::Headers& headers, const Staleness& stale) {
   if (stale.is_backends) {
     headers.add("Kraken-Stale", stale.age ? fmt::format("age={:.3f}, index=0", in_seconds(*stale.age)) : "age=unknown, index=0");
-    headers.add("Warning", "110 kraken \"stale: the backend of this repository could not be listed in time\"");
+    headers.add("Warning", kBackendWarning);
     return;
   }
   if (!stale.age) {
@@ -147,6 +149,7 @@ std::optional<Staleness> stale_headers(const http::Headers& headers) {
   const std::string_view age = text.substr(0, cut);
   const std::string_view index = text.substr(cut + kIndex.size());
   Staleness stale;
+  stale.is_backends = headers.first("Warning") == kBackendWarning;
   const auto parsed = [](std::string_view from, auto& into) {
     const auto [end, ec] = std::from_chars(from.data(), from.data() + from.size(), into);
     return ec == std::errc{} && end == from.data() + from.size();

@@ -36,9 +36,6 @@ bool is_registry_path(std::string_view path);
 /// Docker-Distribution-Api-Version, as stock spells it.
 http::Headers base_headers();
 
-/// On a request that another node is working on too.
-inline constexpr const char* kHedgeHeader = "Kraken-Hedge";
-
 net::Task<> send(http::Exchange& exchange, http::Answer answer);
 
 /// What a reader of tags wants while no quorum answers: the header's values are those of `agent.tags` and `node.tags`.
@@ -53,6 +50,9 @@ inline constexpr std::size_t kEnclosedBytesMax = 32u << 10;
 
 /// Tells agents of a tag whose manifest was pushed by a SHA-512.
 inline constexpr std::string_view kPushedAsHeader = "Kraken-Pushed-As";
+
+/// With a build-index's answer about a tag: its TagTraits, if it has any.
+inline constexpr std::string_view kTagTraitsHeader = "Kraken-Tag-Traits";
 
 /// What a client prints of an answer that is good (RFC 7234 §5.5.7).
 std::string warning_of(std::string_view text);

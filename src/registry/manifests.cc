@@ -88,6 +88,9 @@ net::Task<> Handlers::get_manifest(http::Exchange& exchange, Repository reposito
     co_return co_await check_offer(exchange, std::move(repository), std::move(reference), (*told)->version->push);
   const auto* tag = std::get_if<TagName>(&reference);
   auto content = co_await store.manifest(permit, reference, *stale ? content::Consistency::kStale : content::Consistency::kConfigured);
+  // A runtime that names another registry wants that one's image, whatever was pushed here.
+  if (content && content->tag.hides_upstream && exchange.request().mirror == http::Operation::Mirror::kUpstream)
+    content = co_await store.manifest(permit, reference, content::Consistency::kUpstream);
   if (!content) {
     if (content.error().code == Code::kNotFound)
       co_return co_await send(exchange, manifest_unknown(repository.str(), exchange.param(1)));

@@ -51,7 +51,13 @@ net::Task<std::optional<Repository>> resolve_mirror(Mirrors& mirrors, const http
     host = "docker.io";
   }
   KR_CO_TRY(Repository repository, Repository::parse(name));
-  KR_CO_TRY(auto local, co_await mirrors.find(std::move(host), std::move(repository)));
+  auto found = co_await mirrors.find(host, std::move(repository));
+  // Unlike a tag, a digest means the same in every registry.
+  if (!found && found.error().code == Code::kUnavailable && request.object.contains(':')) {
+    KR_CO_TRY(const bool may_be_own, co_await mirrors.may_be_own(host));
+    if (may_be_own) found = std::optional<Repository>();
+  }
+  KR_CO_TRY(auto local, std::move(found));
   if (local ? has_mirror_path(local->str()) : is_upstream_only)
     co_return fail(Code::kNotFound, "this registry is not mirrored");
   co_return local;

@@ -101,6 +101,7 @@ struct TagValue {
   Digest digest;
   std::uint64_t revision = 0;
   std::optional<DigestName> pushed_as = std::nullopt;  // the SHA-512 by which the manifest was pushed with the tag
+  TagTraits traits = {};                               // of a read
 };
 
 /// If-Match and If-None-Match of a write (RFC 9110 §13.1). An entity tag is a tag's revision or the digest that it points
@@ -249,6 +250,8 @@ class Mirrors {
   virtual ~Mirrors() = default;
   /// The name in this cluster of `repository` at `host`. None: the parameter is ignored for this host. kNotFound.
   virtual net::Task<std::optional<Repository>> find(std::string host, Repository repository) = 0;
+  /// After `find` was kUnavailable: whether no node can be reached, and `host` is not known as an upstream.
+  virtual net::Task<bool> may_be_own(std::string /*host*/) { co_return false; }
 };
 
 enum class Mode : std::uint8_t { kPushPull, kPullOnly };

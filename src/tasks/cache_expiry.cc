@@ -5,8 +5,10 @@
 #include "src/base/human.h"
 #include "src/base/log.h"
 #include "src/blobs/upkeep/evictable.h"
+#include "src/metadata/catalog.h"
 #include "src/metadata/client_ask.h"
 #include "src/metadata/image.h"
+#include "src/metadata/protected_tags.h"
 #include "src/metadata/settings.h"
 #include "src/tasks/scan_pace.h"
 
@@ -157,19 +159,35 @@ net::Task<std::vector<CacheExpiry::Use>> CacheExpiry::list_cached(Repository rep
 }
 
 net::Task<> CacheExpiry::clear_tombstones(ImageName name) const {
+  const bool is_upstreams = !metadata::check_writable(metadata_, name.repository);
+  const auto hides_upstream = [&](const state::Provenance& deleted) { return is_upstreams || deleted.is_cached(); };
   if (name.tag) {
     const state::GetTag query{name.repository, *name.tag};
     KR_CO_TRY(const auto tag,
               co_await ask(metadata_, metadata_.shards().of(name.repository), query, Read::kLinearizable));
-    if (!tag.row || !tag.row->tombstone || !tag.row->provenance.is_cached()) co_return Result<>();
+    if (!tag.row || !tag.row->tombstone || !hides_upstream(tag.row->provenance)) co_return Result<>();
     KR_CO_CHECK(co_await clear_tombstones({name.repository, std::nullopt, tag.row->digest}));
     co_return co_await metadata_.clear_tombstone(name.repository, *name.tag, tag.row->revision);
   }
   KR_CO_TRY(const auto found, co_await metadata_.get_manifest(name.repository, name.digest));
-  if (found.tombstone && found.tombstone->provenance.is_cached())
+  if (found.tombstone && hides_upstream(found.tombstone->provenance))
     KR_CO_CHECK(co_await metadata_.propose(
         state::ClearTombstone{name.repository, std::nullopt, name.digest, found.tombstone->revision}));
   co_return Result<>();
+}
+
+net::Task<bool> CacheExpiry::drop_misplaced(QualifiedTag name) const {
+  if (metadata::check_writable(metadata_, name.repository)) co_return false;
+  KR_CO_TRY(const auto found, co_await metadata_.get_tag(name.repository, name.tag));
+  if (!found.row || found.row->provenance.is_imported()) co_return false;
+  KR_CO_CHECK(co_await metadata::may_delete(metadata_, name.repository, name.tag));
+  const state::DeleteTag deletion{.repository = name.repository,
+                                  .tag = name.tag,
+                                  .expect = state::Expectation::at(found.row->revision),
+                                  .change = metadata_.tag_change(TagAction::kDelete)};
+  KR_CO_TRY(const auto outcome, co_await metadata_.propose(deletion));
+  if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "removal of " + name.str()));
+  co_return true;
 }
 
 net::Task<std::uint64_t> CacheExpiry::drop(std::string name) const {
@@ -179,6 +197,10 @@ net::Task<std::uint64_t> CacheExpiry::drop(std::string name) const {
   if (separator != std::string::npos) {
     KR_CO_TRY(const auto image, ImageName::parse(name));
     KR_CO_CHECK(co_await clear_tombstones(image));
+    if (image.tag) {
+      KR_CO_TRY(const bool was_misplaced, co_await drop_misplaced({repository, *image.tag}));
+      if (was_misplaced) co_return 1;
+    }
     KR_CO_TRY(root, co_await resolve_image(metadata_, image));
     if (!root) co_return 0;
   }

@@ -31,7 +31,8 @@ class CacheExpiry {
   /// Emits a line for each manifest.
   net::Task<> expire(jobs::Run& run, metadata::ShardId shard) const;
   /// Forgets an image or a repository's images at once, and ends the image's deletion. Returns the number of manifests.
-  /// kConflict: one must stay.
+  /// A tag that was pushed under an upstream's name goes without its image, and counts as one. kConflict: one must
+  /// stay.
   net::Task<std::uint64_t> drop(std::string name) const;
 
  private:
@@ -56,6 +57,8 @@ class CacheExpiry {
   net::Task<bool> forget(Use use, Due due) const;
   net::Task<std::vector<Use>> list_cached(Repository repository) const;
   net::Task<> clear_tombstones(ImageName name) const;
+  /// Whether the tag was pushed under an upstream's name. It leaves no tombstone, which would hide the upstream's.
+  net::Task<bool> drop_misplaced(QualifiedTag name) const;
 
   const Options options_;
   metadata::Client& metadata_;

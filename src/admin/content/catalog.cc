@@ -187,6 +187,10 @@ net::Task<metadata::TagRow> existing_tag(Client& client, QualifiedTag name) {
 
 net::Task<api::Tag> get_tag(Client& client, Change request) {
   KR_CO_TRY(const auto name, QualifiedTag::parse(request.tag));
+  if (metadata::has_upstream(client, name.repository)) {
+    KR_CO_TRY(const auto pulled, co_await metadata::find_tag(client, name.repository, name.tag));
+    if (!pulled.row) co_return fail(Code::kNotFound, "tag {} not found", name.str());
+  }
   KR_CO_TRY(const auto row, co_await existing_tag(client, name));
   co_return tag_of(name.tag, row, name.repository.str());
 }

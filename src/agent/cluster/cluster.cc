@@ -230,21 +230,32 @@ net::Task<Cluster::Tag> Cluster::ask_tag(QualifiedTag tag, NodeRequest question)
   std::string manifest = line_end == std::string::npos ? "" : answer.body.substr(line_end + 1);
   if (!manifest.empty() && Digest::of(manifest) != digest) manifest.clear();
   const auto name = DigestName::parse(answer.headers.first(registry::kPushedAsHeader));
-  co_return Tag{digest, stale, name ? std::optional(*name) : std::nullopt, std::move(manifest)};
+  co_return Tag{digest, stale, name ? std::optional(*name) : std::nullopt, std::move(manifest),
+                TagTraits::parse(answer.headers.first(registry::kTagTraitsHeader))};
 }
 
-net::Task<Cluster::Tag> Cluster::tag(QualifiedTag tag, std::string known_manifest) {
+net::Task<Cluster::Tag> Cluster::tag(QualifiedTag tag, std::string known_manifest, NodeRequest::Kind kind) {
   NodeRequest question{.target = tag_path(tag),
                        .headers = tag_headers(registry::kTagsStrict, std::move(known_manifest)),
-                       .kind = NodeRequest::Kind::kHeld};
+                       .kind = kind};
   co_return co_await ask_tag(std::move(tag), std::move(question));
 }
 
+net::Task<Cluster::Tag> Cluster::upstream_tag(QualifiedTag tag) {
+  NodeRequest question{.target = tag_path(tag) + "?upstream=true", .kind = NodeRequest::Kind::kHeld};
+  KR_CO_TRY(auto seen, co_await ask_tag(tag, std::move(question)));
+  if (seen.digest && !seen.traits.is_mirrored)
+    co_return fail(Code::kUnavailable, "tag {}: the node did not ask its upstream", tag.str());
+  co_return seen;
+}
+
 net::Task<Cluster::Tag> Cluster::tag_without_quorum(QualifiedTag tag, std::string known_manifest,
-                                                    NodeRequest::Kind kind) {
+                                                    bool has_fallback) {
+  if (has_fallback) KR_CO_CHECK(co_await check_silence(NodeHealth::kStuckAfter));
   NodeRequest question{.target = tag_path(tag),
                        .headers = tag_headers(registry::kTagsWithoutQuorum, std::move(known_manifest)),
-                       .kind = kind,
+                       .kind = NodeRequest::Kind::kHeld,
+                       .is_optional = has_fallback,
                        .takes_stale_404 = true};
   co_return co_await ask_tag(std::move(tag), std::move(question));
 }
@@ -310,7 +321,8 @@ net::Task<Cluster::Referrers> Cluster::referrers(Repository repository, DigestNa
                                                  std::optional<DigestName> after) {
   NodeRequest question{.target = fmt::format("/v2/{}/referrers/{}{}", repository.str(), subject.str(),
                                              after ? "?last=" + after->str() : ""),
-                       .bytes_max = 8u << 20};
+                       .bytes_max = 8u << 20,
+                       .kind = NodeRequest::Kind::kHeld};
   KR_CO_TRY(auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
   if (answer.status == 404)
     co_return fail(Code::kUnsupported,
@@ -402,6 +414,13 @@ net::Task<std::string> Cluster::manifest_type(Repository repository, Digest dige
   if (answer.status != 200 || !Manifest::known(type))
     co_return fail(Code::kUnsupported, "the cluster's build-index does not report the media type of {}", digest.str());
   co_return type;
+}
+
+net::Task<void> Cluster::check_silence(Duration limit) {
+  if (silence() < limit) co_return Result<>{};
+  KR_CO_TRY(const bool responds, co_await requests_.any_responds(limit));
+  if (!responds) co_return fail(Code::kUnavailable, "the cluster is unreachable");
+  co_return Result<>{};
 }
 
 net::Task<bool> Cluster::is_down() {

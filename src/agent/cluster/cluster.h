@@ -39,10 +39,7 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
   /// For a caller that has a fallback: kUnavailable within a second, and at once while the nodes stay silent.
   template <class T>
   net::Task<T> promptly(net::Task<T> request) {
-    if (silence() >= NodeHealth::kFallBackAfter) {
-      KR_CO_TRY(const bool responds, co_await requests_.any_responds(NodeHealth::kFallBackAfter));
-      if (!responds) co_return fail(Code::kUnavailable, "the cluster is unreachable");
-    }
+    KR_CO_CHECK(co_await check_silence(NodeHealth::kFallBackAfter));
     auto result = co_await net::with_deadline(NodeHealth::kFallBackAfter, std::move(request), "the nodes");
     if (!result && result.error().code == Code::kDeadlineExceeded) result.error().code = Code::kUnavailable;
     co_return result;
@@ -83,12 +80,17 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
     std::optional<registry::Staleness> stale;            // none: linearizable
     std::optional<DigestName> pushed_as = std::nullopt;  // as registry::TagValue has it
     std::string manifest = {};                           // checked against `digest`; empty: none was enclosed
+    TagTraits traits = {};
+    /// Whether a quorum has confirmed it. Its upstream may not have.
+    bool is_linearizable() const { return !stale || stale->is_backends; }
   };
   /// Linearizable. `known_manifest` is for registry::kKnownManifestHeader; empty: none is wanted.
-  net::Task<Tag> tag(QualifiedTag tag, std::string known_manifest = {});
+  net::Task<Tag> tag(QualifiedTag tag, std::string known_manifest = {}, NodeRequest::Kind kind = NodeRequest::Kind::kHeld);
+  /// What the upstream has under a tag that hides it.
+  net::Task<Tag> upstream_tag(QualifiedTag tag);
   /// Linearizable, or, where a node finds no quorum, what its replica has; that it has none only where no other node
-  /// knows better.
-  net::Task<Tag> tag_without_quorum(QualifiedTag tag, std::string known_manifest = {}, NodeRequest::Kind kind = {});
+  /// knows better. With a fallback, it is kUnavailable once all nodes have been silent for NodeHealth::kStuckAfter.
+  net::Task<Tag> tag_without_quorum(QualifiedTag tag, std::string known_manifest = {}, bool has_fallback = false);
   /// What a replica has. kUnavailable also where those that were asked have none.
   net::Task<Tag> stale_tag(QualifiedTag tag);
   struct Referrers {
@@ -141,6 +143,8 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
   void set_checks_pull_secrets(bool checks) { requests_.checks_pull_secrets = checks; }
 
  private:
+  /// kUnavailable: the nodes have been silent for so long, and answer no probe now.
+  net::Task<void> check_silence(Duration limit);
   net::Task<void> check_ready(Hosts& hosts, std::string role);
   static p2p::AnnounceReply parse_reply(const nlohmann::json& reply);
   net::Task<void> announce_batch(PeerInfo self, std::span<const Seed> seeds, bool is_refresh);

@@ -8,7 +8,6 @@
 #include "src/core/agent_policy.h"
 #include "src/core/cluster_header.h"
 #include "src/net/while_alive.h"
-#include "src/registry/answers.h"
 
 namespace kraken::agent {
 
@@ -191,7 +190,6 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
     sent.target = request_.target;
     sent.headers = request_.headers;
     sent.headers.add(http::kTimeoutHeader, std::to_string((deadline_ - now()) / std::chrono::milliseconds(1)));
-    if (&attempt != &running_.front() && request_.kind != Kind::kQuick) sent.headers.add(registry::kHedgeHeader, "1");
     if (owner_.checks_pull_secrets) sent.headers.add(kPassthroughHeader, "1");
     if (auto id = owner_.known ? owner_.known->cluster() : ""; !id.empty())
       sent.headers.add(kExpectedClusterHeader, std::move(id));
@@ -247,8 +245,8 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
     has_failed_ |= !is_busy;
     if (is_stale_404 && request_.takes_stale_404) {
       best_ = std::move(response);
-      // A caller with a fallback must learn of the delete before it serves the tag from memory.
-      if (request_.kind == Kind::kQuick) deadline_ = began_ + 2 * kTick;
+      // The others get a moment to know better. This caller has served the tag, which has probably been deleted.
+      if (request_.is_optional) deadline_ = std::min(deadline_, now() + 2 * kTick);
     } else if (!best_) {
       best_ = std::unexpected(std::move(error));
     }

@@ -30,8 +30,8 @@ void add_registries_route(http::Router& router, Cluster& cluster) {
              [&cluster](http::Exchange& exchange) { return relay_registries(exchange, cluster); });
 }
 
-Mirrors::Mirrors(Cluster& cluster, TagLookup& tags, net::FilePool& pool, std::filesystem::path file)
-    : cluster_(cluster), tags_(tags), pool_(pool), file_(std::move(file)) {
+Mirrors::Mirrors(Cluster& cluster, net::FilePool& pool, std::filesystem::path file)
+    : cluster_(cluster), pool_(pool), file_(std::move(file)) {
   std::istringstream lines(file::read_all(file_, kMirrorsMax * 1024).value_or(""));
   for (std::string host, repository, local; lines >> host >> repository >> local;) {
     Entry& entry = entries_[{host, repository}];
@@ -46,17 +46,18 @@ net::Task<std::optional<Repository>> Mirrors::find(std::string host, Repository 
   if (known && known->fresh_until > system_clock().monotonic()) co_return known->local;
   auto request = cluster_.mirror_of(host, repository);
   auto local = co_await (known ? cluster_.promptly(std::move(request)) : std::move(request));
-  if (!local && local.error().code == Code::kUnavailable) {
-    if (known) co_return known->local;
-    if (tags_.allows_stale() && !is_upstream(host) && (co_await cluster_.is_down()).value_or(false))
-      co_return std::nullopt;
-  }
+  if (!local && local.error().code == Code::kUnavailable && known) co_return known->local;
   if (!local && local.error().code != Code::kNotFound && known) local = known->local;
-  if (local && learn(host, repository, *local)) {
+  if (local ? learn(host, repository, *local) : local.error().code == Code::kNotFound && forget(host, repository)) {
     const auto saved = co_await pool_.run([this] { return save(); });
     if (!saved) log::warn("agent.mirrors_not_stored", "error=\"{}\"", saved.error().detail);
   }
   co_return local;
+}
+
+net::Task<bool> Mirrors::may_be_own(std::string host) {
+  if (is_upstream(host)) co_return false;
+  co_return co_await cluster_.is_down();
 }
 
 std::optional<Mirrors::Entry> Mirrors::cached(const std::string& host, const Repository& repository) const {
@@ -70,6 +71,11 @@ bool Mirrors::is_upstream(const std::string& host) const {
   const std::scoped_lock lock(mutex_);
   const auto first = entries_.lower_bound({host, ""});
   return first != entries_.end() && first->first.first == host;
+}
+
+bool Mirrors::forget(const std::string& host, const Repository& repository) {
+  const std::scoped_lock lock(mutex_);
+  return entries_.erase({host, "*"}) + entries_.erase({host, repository.str()}) > 0;
 }
 
 bool Mirrors::learn(const std::string& host, const Repository& repository, const std::optional<Repository>& local) {

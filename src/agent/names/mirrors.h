@@ -7,15 +7,16 @@
 #include <mutex>
 
 #include "src/agent/cluster/cluster.h"
-#include "src/agent/names/tag_lookup.h"
+#include "src/net/file_pool.h"
 
 namespace kraken::agent {
 
 class Mirrors final : public registry::Mirrors {
  public:
   /// Reads the file. The references outlive this.
-  Mirrors(Cluster& cluster, TagLookup& tags, net::FilePool& pool, std::filesystem::path file);
+  Mirrors(Cluster& cluster, net::FilePool& pool, std::filesystem::path file);
   net::Task<std::optional<Repository>> find(std::string host, Repository repository) override;
+  net::Task<bool> may_be_own(std::string host) override;
 
  private:
   /// A host and a repository. The repository is "*" where the cluster ignores the host.
@@ -26,12 +27,12 @@ class Mirrors final : public registry::Mirrors {
   };
   std::optional<Entry> cached(const std::string& host, const Repository& repository) const;
   bool is_upstream(const std::string& host) const;
-  /// Returns whether the file is now out of date.
+  // These two return whether the file is now out of date.
+  bool forget(const std::string& host, const Repository& repository);
   bool learn(const std::string& host, const Repository& repository, const std::optional<Repository>& local);
   Result<> save();
 
   Cluster& cluster_;
-  TagLookup& tags_;
   net::FilePool& pool_;
   const std::filesystem::path file_;
   std::mutex file_mutex_;  // taken before mutex_

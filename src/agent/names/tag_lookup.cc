@@ -30,17 +30,31 @@ std::string TagLookup::known_manifest(const QualifiedTag& tag, Want want) const 
 }
 
 net::Task<TagLookup::Found> TagLookup::find(QualifiedTag tag, Want want) {
+  const auto remembered = memory_.find(tag);
+  if (remembered && remembered->traits.is_immutable) co_return co_await find_immutable(std::move(tag), want);
   if (!without_quorum_) co_return co_await find_strict(std::move(tag), want);
-  const bool is_remembered = memory_.find(tag).has_value();
-  auto request = cluster_.tag_without_quorum(tag, known_manifest(tag, want),
-                                             is_remembered ? NodeRequest::Kind::kQuick : NodeRequest::Kind::kNormal);
-  auto said = co_await (is_remembered ? cluster_.promptly(std::move(request)) : std::move(request));
-  if (said ? !said->stale : said.error().code != Code::kUnavailable) co_return confirmed(tag, std::move(said));
-  if (!said && is_remembered && !said.error().is_refusal() && !refreshing_.exchange(true))
-    scope_.spawn("agent.refresh_tag", refresh(tag));
+  auto said = co_await cluster_.tag_without_quorum(tag, known_manifest(tag, want), remembered.has_value());
+  if (said ? said->is_linearizable() : said.error().code != Code::kUnavailable)
+    co_return confirmed(tag, std::move(said));
   auto found = best(tag, said);
   if (found || !said) co_return found;
   co_return co_await find_strict(std::move(tag), want);
+}
+
+net::Task<TagLookup::Found> TagLookup::find_immutable(QualifiedTag tag, Want want) {
+  auto said = co_await cluster_.promptly(cluster_.tag(tag, known_manifest(tag, want), NodeRequest::Kind::kQuick));
+  if (said || said.error().code != Code::kUnavailable) co_return confirmed(tag, std::move(said));
+  if (!said.error().is_refusal() && !refreshing_.exchange(true)) scope_.spawn("agent.refresh_tag", refresh(tag));
+  // Another lookup may have learned meanwhile that its protection has ended.
+  if (const auto remembered = memory_.find(tag); remembered && remembered->traits.is_immutable)
+    co_return best(tag, said);
+  co_return co_await find_strict(std::move(tag), want);
+}
+
+net::Task<TagLookup::Found> TagLookup::find_upstream(QualifiedTag tag) {
+  KR_CO_TRY(const auto said, co_await cluster_.upstream_tag(tag));
+  if (!said.digest) co_return fail(Code::kNotFound, "tag {} not found", tag.str());
+  co_return Found{.digest = *said.digest, .stale = said.stale, .traits = said.traits};
 }
 
 net::Task<TagLookup::Found> TagLookup::find_strict(QualifiedTag tag, Want want) {
@@ -56,9 +70,9 @@ Result<TagLookup::Found> TagLookup::confirmed(const QualifiedTag& tag, Result<Cl
   }
   if (const auto denied = denied_.find("", now); denied && denied->first == tag.repository.str())
     denied_.add("", {}, now, now);
-  learn(tag, said->digest);
+  learn(tag, *said);
   if (!said->digest) return fail(Code::kNotFound, "tag {} not found", tag.str());
-  return Found{*said->digest, std::nullopt, said->pushed_as, std::move(said->manifest)};
+  return Found{*said->digest, said->stale, said->pushed_as, std::move(said->manifest), said->traits};
 }
 
 std::string TagLookup::problem() const {
@@ -68,7 +82,7 @@ std::string TagLookup::problem() const {
                 : "";
 }
 
-/// Keeps nodes that are always slower than the fallback from pinning the tag to its remembered value.
+/// Nodes that are always slower than the fallback must still be able to end a tag's protection.
 net::Task<void> TagLookup::refresh(QualifiedTag tag) {
   const auto found = co_await find_strict(tag);
   if (!found) log::debug("agent.tag_not_refreshed", "tag={} error={}", tag.str(), found.error().to_string());
@@ -86,14 +100,16 @@ Result<TagLookup::Found> TagLookup::best(const QualifiedTag& tag, const Result<C
   const auto known = memory_.find(tag);
   Found found;
   if (said && (!known || age(said->stale->age) <= age(known->age))) {
-    if (said->stale->age) learn(tag, said->digest, *said->stale->age);
+    if (said->stale->age) learn(tag, *said, *said->stale->age);
     // It may have come since; what was remembered has gone.
     if (!said->digest)
       return fail(Code::kUnavailable, "tag {} is unknown to a possibly stale replica, and no quorum is available",
                   tag.str());
-    found = {*said->digest, said->stale, said->pushed_as, said->manifest};
+    found = {*said->digest, said->stale, said->pushed_as, said->manifest, said->traits};
   } else if (known) {
-    found = {known->digest, registry::Staleness{.age = known->age, .remembered = true}};
+    found = {.digest = known->digest,
+             .stale = registry::Staleness{.age = known->age, .remembered = true},
+             .traits = known->traits};
   } else {
     Error error = said.error().as(Code::kUnavailable).within("tag " + tag.str());
     error.detail += ", and this agent has not cached the tag";
@@ -118,8 +134,8 @@ net::Task<registry::Page> TagLookup::catalog(std::string after, std::size_t coun
 
 // ---- what is remembered
 
-void TagLookup::learn(const QualifiedTag& tag, const std::optional<Digest>& digest, Duration age) {
-  const bool changed = digest ? memory_.confirm(tag, *digest, age) : memory_.forget(tag);
+void TagLookup::learn(const QualifiedTag& tag, const Cluster::Tag& said, Duration age) {
+  const bool changed = said.digest ? memory_.confirm(tag, *said.digest, age, said.traits) : memory_.forget(tag);
   if (changed && !saving_.exchange(true)) scope_.spawn("agent.save_tags", save());
 }
 

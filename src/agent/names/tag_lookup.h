@@ -2,9 +2,11 @@
 // What a tag points to, as this agent can say it. The cluster decides, and what it confirmed is remembered
 // (tag_memory.h).
 //
-// Strictly (`agent.tags: strict`), nothing else is an answer. `stale_without_quorum` falls back within a second to a
-// node's replica or the remembered value, whichever was confirmed later. Without either, it continues as a strict
-// lookup, so it never fails where that succeeds. A tag that the cluster says is gone is forgotten.
+// A remembered tag that is immutable is served if the cluster does not answer within a second. Strictly (`agent.tags:
+// strict`), nothing else is. `stale_without_quorum` falls back to a node's replica or the remembered value, whichever
+// was confirmed later, but only after a node has waited out an election, or all are silent. Without either value, it
+// continues as a strict lookup, so it never fails where that succeeds. A tag that the cluster says is gone is
+// forgotten.
 //
 // Threads: any loop.
 
@@ -27,9 +29,10 @@ class TagLookup {
 
   struct Found {
     Digest digest;
-    std::optional<registry::Staleness> stale;            // none: linearizable
+    std::optional<registry::Staleness> stale;            // none: linearizable, and confirmed by its upstream
     std::optional<DigestName> pushed_as = std::nullopt;  // as registry::TagValue has it; what is remembered has none
     std::string manifest = {};                           // as Cluster::Tag has it
+    TagTraits traits = {};
   };
   enum class Want : std::uint8_t { kDigest, kManifestToo };
   /// kNotFound: a linearizable read found no such tag. kUnavailable.
@@ -38,10 +41,11 @@ class TagLookup {
   net::Task<Found> find_strict(QualifiedTag tag, Want want = Want::kDigest);
   /// Whatever a replica has or this agent remembers, without asking for a quorum.
   net::Task<Found> find_stale(QualifiedTag tag);
+  /// What the upstream has under a tag that hides it. This is not remembered.
+  net::Task<Found> find_upstream(QualifiedTag tag);
   /// As registry::Tags.
   net::Task<registry::Page> tags(Repository repository, std::string after, std::size_t count);
   net::Task<registry::Page> catalog(std::string after, std::size_t count);
-  bool allows_stale() const { return without_quorum_; }
 
   /// Empty, unless the nodes have recently denied this agent a tag that it could pull before.
   std::string problem() const;
@@ -54,9 +58,10 @@ class TagLookup {
   std::string known_manifest(const QualifiedTag& tag, Want want) const;
   /// Of a linearizable read, or its failure.
   Result<Found> confirmed(const QualifiedTag& tag, Result<Cluster::Tag> said);
+  net::Task<Found> find_immutable(QualifiedTag tag, Want want);
   net::Task<void> refresh(QualifiedTag tag);
   /// The tag stood there, or nowhere, so long ago.
-  void learn(const QualifiedTag& tag, const std::optional<Digest>& digest, Duration age = Duration::zero());
+  void learn(const QualifiedTag& tag, const Cluster::Tag& said, Duration age = Duration::zero());
   net::Task<void> save();
   /// The later one of what a replica said, if one did, and what is remembered.
   Result<Found> best(const QualifiedTag& tag, const Result<Cluster::Tag>& said);

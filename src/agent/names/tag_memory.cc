@@ -27,9 +27,10 @@ MonotonicTime now() { return system_clock().monotonic(); }
 
 Duration wall_now() { return std::chrono::duration_cast<Duration>(system_clock().wall().time_since_epoch()); }
 
-std::string line_of(std::string_view tag, const std::optional<Digest>& digest, Duration age) {
+std::string line_of(std::string_view tag, const std::optional<Digest>& digest, Duration age, TagTraits traits = {}) {
   const auto at = std::chrono::duration_cast<std::chrono::seconds>(wall_now() - age).count();
-  const std::string rest = fmt::format("{} {} {}", at, digest ? digest->str() : "-", tag);
+  std::string rest = fmt::format("{} {} {}", at, digest ? digest->str() : "-", tag);
+  if (traits != TagTraits()) rest += " " + traits.str();
   return fmt::format("{:08x} {}\n", crc32(rest), rest);
 }
 
@@ -88,7 +89,7 @@ bool TagMemory::take_line(std::string_view line) {
   if (!sum || *sum != crc32(line)) return false;
   const auto at = number<std::int64_t>(word(line), 10);
   const std::string_view digest_text = word(line);
-  const auto tag = QualifiedTag::parse(line);
+  const auto tag = QualifiedTag::parse(word(line));
   if (!at || !tag) return false;
   if (digest_text == "-") {
     tags_.erase(tag->str());
@@ -98,7 +99,11 @@ bool TagMemory::take_line(std::string_view line) {
   if (!digest) return false;
   const std::optional<Duration> age = age_of(*at);
   const MonotonicTime confirmed = now() - age.value_or(Duration::zero());
-  tags_[tag->str()] = {.digest = *digest, .confirmed = confirmed, .time_known = age.has_value(), .saved = confirmed};
+  tags_[tag->str()] = {.digest = *digest,
+                       .confirmed = confirmed,
+                       .time_known = age.has_value(),
+                       .saved = confirmed,
+                       .traits = TagTraits::parse(line)};
   return true;
 }
 
@@ -107,19 +112,25 @@ std::optional<RememberedTag> TagMemory::find(const QualifiedTag& tag) const {
   const auto found = tags_.find(tag.str());
   if (found == tags_.end()) return std::nullopt;
   const Entry& entry = found->second;
-  return RememberedTag{entry.digest, entry.time_known ? std::optional(now() - entry.confirmed) : std::nullopt};
+  return RememberedTag{entry.digest, entry.time_known ? std::optional(now() - entry.confirmed) : std::nullopt,
+                       entry.traits};
 }
 
-bool TagMemory::confirm(const QualifiedTag& tag, const Digest& digest, Duration age) {
+bool TagMemory::confirm(const QualifiedTag& tag, const Digest& digest, Duration age, TagTraits traits) {
   const std::string name = tag.str();
   const MonotonicTime confirmed = now() - age;
   std::scoped_lock lock(mutex_);
   const auto [found, is_new] = tags_.try_emplace(name);
   Entry& entry = found->second;
   if (!is_new && entry.time_known && confirmed < entry.confirmed) return false;
-  const bool changed = is_new || entry.digest != digest || !entry.time_known || confirmed - entry.saved > kSaveEvery;
-  entry = {.digest = digest, .confirmed = confirmed, .time_known = true, .saved = changed ? confirmed : entry.saved};
-  if (changed) unsaved_ += line_of(name, digest, age);
+  const bool changed = is_new || entry.digest != digest || entry.traits != traits || !entry.time_known ||
+                       confirmed - entry.saved > kSaveEvery;
+  entry = {.digest = digest,
+           .confirmed = confirmed,
+           .time_known = true,
+           .saved = changed ? confirmed : entry.saved,
+           .traits = traits};
+  if (changed) unsaved_ += line_of(name, digest, age, traits);
   if (is_new) drop_oldest();
   return changed;
 }
@@ -154,7 +165,7 @@ std::string TagMemory::whole() const {
   std::string text;
   for (const auto& [name, entry] : tags_)
     // A time that is not known stays in the future, where it is not known to the next process either.
-    text += line_of(name, entry.digest, entry.time_known ? now() - entry.confirmed : -24h * 365 * 100);
+    text += line_of(name, entry.digest, entry.time_known ? now() - entry.confirmed : -24h * 365 * 100, entry.traits);
   return text;
 }
 

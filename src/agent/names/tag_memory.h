@@ -3,7 +3,7 @@
 // Only what they point to: media type and content are the manifest's, which is in the cache as any blob is.
 //
 // On disk: a line for each change, appended as it happens, without a sync:
-//   <crc32> <confirmed> <digest> <repository:tag>
+//   <crc32> <confirmed> <digest> <repository:tag> [<traits>]
 // crc32: of the rest of the line, 8 hexadecimal digits; confirmed: unix seconds; digest: "-" for a tag that is gone.
 // The last line of a tag holds. A line that is damaged or cut short is left out, and the file written anew; so it is
 // when it has grown to twice what is remembered. A tag that is confirmed often is written once a minute.
@@ -20,6 +20,7 @@
 #include "src/base/clock.h"
 #include "src/core/digest.h"
 #include "src/core/names.h"
+#include "src/core/tag_traits.h"
 
 namespace kraken::agent {
 
@@ -27,6 +28,7 @@ struct RememberedTag {
   Digest digest;
   /// Since the cluster confirmed it. From before a restart, by the wall clock; none where that has gone back since.
   std::optional<Duration> age;
+  TagTraits traits = {};
 };
 
 class TagMemory {
@@ -38,7 +40,7 @@ class TagMemory {
 
   std::optional<RememberedTag> find(const QualifiedTag& tag) const;
   /// The tag stood there so long ago, unless something later is known. True: there is something to save.
-  bool confirm(const QualifiedTag& tag, const Digest& digest, Duration age = Duration::zero());
+  bool confirm(const QualifiedTag& tag, const Digest& digest, Duration age = Duration::zero(), TagTraits traits = {});
   /// There is no such tag. True: there is something to save.
   bool forget(const QualifiedTag& tag);
   std::size_t size() const;
@@ -54,6 +56,7 @@ class TagMemory {
     MonotonicTime confirmed{};
     bool time_known = true;
     MonotonicTime saved{};  // `confirmed` as it is on disk
+    TagTraits traits = {};
   };
   void load();
   bool take_line(std::string_view line);

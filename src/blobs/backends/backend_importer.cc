@@ -9,8 +9,10 @@
 #include "src/blobs/upkeep/evictable.h"
 #include "src/metadata/aliases.h"
 #include "src/metadata/image.h"
+#include "src/metadata/settings.h"
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"
+#include "storage/backend/huggingface/huggingface.h"
 
 namespace kraken::blobs {
 namespace {
@@ -22,7 +24,7 @@ using metadata::TagFound;
 constexpr Duration kFoundTtl = 1min;
 constexpr Duration kMissingTtl = 15s;
 constexpr Duration kLookupTimeout = 2800ms;
-constexpr Duration kReadPatience = 300ms;  // agents wait less than a second for a tag
+constexpr Duration kReadPatience = 300ms;  // for a new tag's row, which its first pull can do without
 /// Shorter than a tombstone outlives the backend's delete, so that a slow import cannot bring a tag back.
 constexpr Duration kImportTimeout = 20s;
 /// How long a lookup in a writable backend may run, and its result be used. Both count against the tombstone too.
@@ -48,6 +50,29 @@ TagFound uncommitted(const backend::Place& place, const std::optional<Digest>& d
   return found;
 }
 
+std::optional<Digest> digest_of(const TagFound& found) {
+  return found.row ? std::optional(found.row->digest) : std::nullopt;
+}
+
+metadata::Expectation still(const TagFound& known) {
+  return known.row ? metadata::Expectation::at(known.row->revision) : metadata::Expectation::absent();
+}
+
+/// By its name, or as the signature of an image that is.
+net::Task<bool> is_pinned(metadata::Client& client, QualifiedTag name) {
+  std::vector<std::string> pins{name.str()};
+  if (const auto subject = metadata::subject_of(name.tag.str())) {
+    pins.push_back(name.repository.str() + "@" + subject->str());
+    KR_CO_TRY(const auto names, co_await client.get_names(name.repository, *subject));
+    for (const TagName& tag : names.tags) pins.push_back(QualifiedTag{name.repository, tag}.str());
+  }
+  for (const std::string& pin : pins) {
+    KR_CO_TRY(const auto row, co_await client.settings().get(metadata::kPins.of(pin)));
+    if (row.exists()) co_return true;
+  }
+  co_return false;
+}
+
 }  // namespace
 
 net::Task<> BackendImporter::share(std::string key, Work work, Duration patience, Duration timeout) {
@@ -61,30 +86,29 @@ net::Task<TagFound> BackendImporter::tag(Repository repository, TagName tag, Tag
   const backend::Place* const place = backends_.for_tag(repository, tag);
   if (place == nullptr) co_return known;
   const QualifiedTag name{repository, tag};
-  const auto current = known.row ? std::optional(known.row->digest) : std::nullopt;
   if (const auto recent = resolved_.find(name.str(), system_clock().wall());
-      recent && intent == Intent::kRead && *recent == current)
+      recent && intent == Intent::kRead && *recent == digest_of(known))
     co_return known;
-  KR_CO_TRY(const auto digest, co_await resolve(*place, name, current, intent));
+  if (place->is_written) co_return co_await follow_writable(*place, name, std::move(known), intent);
+  co_return co_await follow_upstream(*place, name, std::move(known), intent);
+}
+
+net::Task<TagFound> BackendImporter::follow_writable(const backend::Place& place, QualifiedTag name, TagFound known,
+                                                     Intent intent) {
+  const auto current = digest_of(known);
+  KR_CO_TRY(const auto digest, co_await resolve(place, name, current, intent));
   if (digest == current) co_return known;
 
-  const auto expect = known.row ? metadata::Expectation::at(known.row->revision) : metadata::Expectation::absent();
-  const Duration patience = intent == Intent::kRead && !current ? kReadPatience
-                            : current                           ? kLookupTimeout
-                                                                : kImportTimeout;
-  const auto committed =
-      co_await share(name.str(), [=, this] { return commit_tag(name, digest, expect); }, patience, kImportTimeout);
+  const auto committed = co_await await_commit(name, known, digest, intent);
   if (committed) {
-    KR_CO_TRY(TagFound found, co_await metadata_.get_tag(repository, tag));
+    KR_CO_TRY(TagFound found, co_await metadata_.get_tag(name.repository, name.tag));
     if (found.row || found.tombstone || !digest || !current) co_return found;
     // The old value has expired meanwhile, so the commit was refused.
-    co_return co_await this->tag(std::move(repository), std::move(tag), std::move(found), Intent::kChange);
+    co_return co_await follow_writable(place, std::move(name), std::move(found), Intent::kChange);
   }
-  if (committed.error().code != Code::kPending)
-    log::info("blobs.tag_not_noted", "tag={} error=\"{}\"", name.str(), committed.error().detail);
   if (current) co_return known;
   // Uber Kraken's tags may point to any blob. Those are served without a row.
-  if (intent == Intent::kRead || committed.error().code == Code::kNotFound) co_return uncommitted(*place, digest);
+  if (intent == Intent::kRead || committed.error().code == Code::kNotFound) co_return uncommitted(place, digest);
   co_return as_outage(committed.error());
 }
 
@@ -96,10 +120,8 @@ net::Task<> BackendImporter::refresh(QualifiedTag name) {
   if (known.tombstone || (known.row && (is_protected || !known.row->provenance.is_imported()))) co_return Result<>();
   const auto digest = co_await net::with_deadline(kLateLookup, place->tag(name.repository, name.tag), "the lookup");
   if (!digest) co_return as_outage(digest.error().within(place->title()));
-  if (!known.row || known.row->digest != *digest) {
-    const auto expect = known.row ? metadata::Expectation::at(known.row->revision) : metadata::Expectation::absent();
-    KR_CO_CHECK(co_await net::with_deadline(kImportTimeout, commit_tag(name, *digest, expect), "the import"));
-  }
+  if (digest_of(known) != *digest)
+    KR_CO_CHECK(co_await net::with_deadline(kImportTimeout, commit_tag(name, *digest, still(known)), "the import"));
   const WallTime now = system_clock().wall();
   resolved_.add(name.str(), *digest, now + (place->is_written ? kFoundTtl : upstream_ttl_), now);
   co_return Result<>();
@@ -114,7 +136,7 @@ net::Task<Digest> BackendImporter::look_up(const backend::Place& place, Qualifie
     return look_up_now(place, name, key, std::move(run));
   };
   Result<> ended;
-  if (intent == Intent::kChange && place.is_written) {
+  if (intent == Intent::kChange) {
     // A client that pulls tries its next mirror, but one that pushes only fails. So this waits for up to kLateLookup.
     const auto run = runs_.start(scope_, "lookup of " + key, std::move(work));
     KR_CO_CHECK(co_await run->wait());
@@ -131,16 +153,11 @@ net::Task<Digest> BackendImporter::look_up(const backend::Place& place, Qualifie
 net::Task<> BackendImporter::look_up_now(const backend::Place& place, QualifiedTag name, std::string key,
                                          std::shared_ptr<Run> run) {
   const StallWatch watch(scope_, place, std::move(run));
-  if (!place.is_written) backends_.on_upstream_request(name.repository.str());
   const MonotonicTime began = system_clock().monotonic();
-  auto digest = co_await net::with_deadline(place.is_written ? kLateLookup : kUpstreamLookupMax,
-                                            place.tag(name.repository, name.tag));
+  auto digest = co_await net::with_deadline(kLateLookup, place.tag(name.repository, name.tag));
   if (!digest && digest.error().code != Code::kNotFound) co_return std::unexpected(digest.error());
   const WallTime now = system_clock().wall();
-  const Duration ttl = place.is_written ? kLateLookup
-                       : digest         ? std::clamp(upstream_ttl_, kLateLookup, kFoundTtl)
-                                        : kMissingTtl;
-  lookups_.add(key, {std::move(digest), system_clock().monotonic() - began >= kLookupTimeout}, now + ttl, now);
+  lookups_.add(key, {std::move(digest), system_clock().monotonic() - began >= kLookupTimeout}, now + kLateLookup, now);
   co_return Result<>();
 }
 
@@ -153,17 +170,139 @@ net::Task<std::optional<Digest>> BackendImporter::resolve(const backend::Place& 
   const auto protection = metadata_.protection(name.repository, name.tag);
   if (answer) {
     if (!current || !protection.from_overwrite) current = *answer;
-  } else if (is_absent && place.is_written) {
+  } else if (is_absent) {
     if (!protection.from_delete) current.reset();
   } else {
-    // Hosts may still run an image that its upstream has deleted.
     if (!current) current = (co_await metadata_.get_elsewhere(name.repository, name.tag)).value_or(std::nullopt);
-    if (!current && !is_absent) co_return as_outage(Error(answer.error()).within(place.title()));
-    if (current) log::warn("blobs.tag_of_silent_backend", "tag={} error=\"{}\"", name.str(), answer.error().detail);
+    if (!current) co_return as_outage(Error(answer.error()).within(place.title()));
+    log::warn("blobs.tag_of_silent_backend", "tag={} error=\"{}\"", name.str(), answer.error().detail);
   }
-  const Duration ttl = place.is_written ? kFoundTtl : upstream_ttl_;
-  resolved_.add(name.str(), current, now + (answer ? ttl : is_absent ? std::min(ttl, kMissingTtl) : kMissingTtl), now);
+  resolved_.add(name.str(), current, now + (answer ? kFoundTtl : kMissingTtl), now);
   co_return current;
+}
+
+bool BackendImporter::is_mirrored(const QualifiedTag& name) const {
+  const backend::Place* const place = backends_.for_tag(name.repository, name.tag);
+  return place != nullptr && !place->is_written;
+}
+
+net::Task<Digest> BackendImporter::upstream_tag(QualifiedTag name) {
+  const backend::Place* const place = backends_.for_tag(name.repository, name.tag);
+  if (place == nullptr || place->is_written) co_return fail(Code::kNotFound, "{} has no upstream", name.str());
+  const auto answer = co_await ask_upstream(*place, name, TagFound());
+  if (!answer) co_return as_outage(answer.error().within(place->title()));
+  co_return answer->digest;
+}
+
+net::Task<TagFound> BackendImporter::follow_upstream(const backend::Place& place, QualifiedTag name, TagFound known,
+                                                     Intent intent) {
+  if (known.row && metadata_.protection(name.repository, name.tag).from_overwrite) co_return known;
+  const WallTime asked = system_clock().wall();
+  const auto answer = co_await ask_upstream(place, name, known);
+  if (!answer && answer.error().code == Code::kCancelled) co_return std::unexpected(answer.error());
+  const bool is_hub = place.backend->hub() != nullptr;
+  if (!answer && is_hub && hub_.is_importing(name))
+    co_return fail(Code::kUnavailable, "the current revision of {} is being imported", name.str());
+  const Result<Digest> digest =
+      answer ? Result<Digest>(answer->digest) : Result<Digest>(std::unexpected(answer.error()));
+  KR_CO_TRY(TagFound found, co_await take_answer(place, name, std::move(known), digest, intent));
+  if (answer && !answer->is_current) found.is_unconfirmed = true;
+  if (found.is_unconfirmed) co_return found;
+  const Duration ttl = is_hub && hub_.names_commit(name.tag) ? kFoundTtl : upstream_ttl_;
+  resolved_.add(name.str(), digest_of(found), asked + (found.row ? ttl : std::min(ttl, kMissingTtl)), asked);
+  co_return found;
+}
+
+net::Task<UpstreamTags::Answer> BackendImporter::ask_upstream(const backend::Place& place, QualifiedTag name,
+                                                              TagFound known) {
+  UpstreamTags::Request request = [this, &place, name, known](std::shared_ptr<Run> run) {
+    return ask_upstream_now(place, name, known, std::move(run));
+  };
+  return upstream_tags_.ask(name.str(), known.row.has_value(), std::move(request));
+}
+
+net::Task<Digest> BackendImporter::ask_upstream_now(const backend::Place& place, QualifiedTag name, TagFound known,
+                                                    std::shared_ptr<Run> run) {
+  // Only pulls without a cached value wait long enough to gain from the watch's pings.
+  std::optional<StallWatch> watch;
+  if (!known.row) watch.emplace(scope_, place, std::move(run));
+  backends_.on_upstream_request(name.repository.str());
+  const MonotonicTime began = system_clock().monotonic();
+  auto answer = co_await net::with_deadline(kUpstreamLookupMax, place.tag(name.repository, name.tag));
+  if (system_clock().monotonic() - began >= UpstreamTags::kLateAfter &&
+      (answer || answer.error().code == Code::kNotFound))
+    scope_.spawn("blobs.late_tag", take_late_answer(place, name, known, answer));
+  co_return answer;
+}
+
+net::Task<> BackendImporter::take_late_answer(const backend::Place& place, QualifiedTag name, TagFound known,
+                                              Result<Digest> answer) {
+  std::ignore = co_await take_answer(place, name, known, answer, Intent::kRead);  // otherwise the next pull does it
+  co_return Result<>();
+}
+
+net::Task<TagFound> BackendImporter::take_answer(const backend::Place& place, QualifiedTag name, TagFound known,
+                                                 Result<Digest> answer, Intent intent) {
+  if (answer) co_return co_await move_cached(place, name, known, *answer, intent);
+  const bool is_absent = answer.error().code == Code::kNotFound;
+  const bool is_deleted = is_absent && !answer.error().is_refusal();
+  if (is_deleted && known.row) {
+    KR_CO_TRY(const bool stays, co_await outlives_upstream(place, name));
+    if (stays) co_return known;
+    co_return co_await move_cached(place, name, known, std::nullopt, intent);
+  }
+  // A value that was noted without a row gets one, so that its content stays even if the tag then goes.
+  if (!known.row && (!is_deleted || intent == Intent::kChange)) {
+    const auto noted = (co_await metadata_.get_elsewhere(name.repository, name.tag)).value_or(std::nullopt);
+    KR_CO_TRY(known, co_await move_cached(place, name, known, noted, intent));
+  }
+  if (!known.row && is_absent) co_return known;
+  if (!known.row) co_return as_outage(answer.error().within(place.title()));
+  if (const WallTime now = system_clock().wall(); !warned_.find(name.str(), now)) {
+    warned_.add(name.str(), true, now + kMissingTtl, now);
+    log::warn("blobs.tag_of_silent_backend", "tag={} error=\"{}\"", name.str(), answer.error().detail);
+  }
+  known.is_unconfirmed = true;
+  co_return known;
+}
+
+net::Task<bool> BackendImporter::outlives_upstream(const backend::Place& place, QualifiedTag name) {
+  if (place.keeps_deleted_tags || metadata_.protection(name.repository, name.tag).from_delete) co_return true;
+  co_return co_await is_pinned(metadata_, std::move(name));
+}
+
+net::Task<TagFound> BackendImporter::move_cached(const backend::Place& place, QualifiedTag name, TagFound known,
+                                                 std::optional<Digest> digest, Intent intent) {
+  if (digest == digest_of(known)) co_return known;
+  const auto committed = co_await await_commit(name, known, digest, intent);
+  if (!digest) co_return TagFound();
+  if (committed) {
+    KR_CO_TRY(TagFound found, co_await metadata_.get_tag(name.repository, name.tag));
+    const bool is_overruled = found.tombstone || (found.row && !found.row->provenance.is_imported());
+    if (is_overruled || digest_of(found) == digest || intent == Intent::kChange) co_return found;
+    // The commit was refused: the old value has expired, another node's answer came first, or the image is deleted.
+    KR_CO_TRY(const auto manifest, co_await metadata_.get_manifest(name.repository, *digest));
+    co_return manifest.tombstone ? TagFound() : uncommitted(place, digest);
+  }
+  const Code code = committed.error().code;
+  // The upstream does not give the new manifest, as Docker Hub does above its limit.
+  if (known.row && code != Code::kPending && metadata_.blocks().check(*digest)) {
+    known.is_unconfirmed = true;
+    co_return known;
+  }
+  if (intent == Intent::kRead || code == Code::kNotFound) co_return uncommitted(place, digest);
+  co_return as_outage(committed.error());
+}
+
+net::Task<> BackendImporter::await_commit(QualifiedTag name, TagFound known, std::optional<Digest> digest,
+                                          Intent intent) {
+  const Duration patience = known.row ? kLookupTimeout : intent == Intent::kRead ? kReadPatience : kImportTimeout;
+  const std::string key = digest ? name.str() + "@" + digest->str() : name.str();
+  Work work = [this, name, digest, expect = still(known)] { return commit_tag(name, digest, expect); };
+  const auto committed = co_await share(key, std::move(work), patience, kImportTimeout);
+  if (!committed && committed.error().code != Code::kPending)
+    log::info("blobs.tag_not_noted", "tag={} error=\"{}\"", name.str(), committed.error().detail);
+  co_return committed;
 }
 
 /// A refusal is a success: a push, a delete or another import came first.

@@ -1,12 +1,14 @@
 #pragma once
 // Imports tags, manifests, referrers and SHA-512 names from backends into the catalog (src/metadata/catalog.h).
 //
-// An imported tag follows its backend: each node checks it at most once a minute, or per `upstream_ttl`, and keeps
-// serving it during an outage. Threads: any loop. Lifetime: stop() before the references go.
+// An imported tag follows its backend, and is still served during an outage. Each node checks a writable backend at
+// most once a minute, and an upstream at each read (upstream_tags.h) unless `upstream_ttl` is set.
+// Threads: any loop. Lifetime: stop() before the references go.
 
 #include "src/base/ttl_cache.h"
 #include "src/blobs/backends/backend_cache.h"
 #include "src/blobs/backends/upstream_lists.h"
+#include "src/blobs/backends/upstream_tags.h"
 #include "src/blobs/runs.h"
 #include "src/blobs/service.h"
 #include "src/metadata/catalog.h"
@@ -18,11 +20,12 @@ namespace kraken::blobs {
 class BackendImporter final : public metadata::Importer {
  public:
   BackendImporter(const backend::Backends& backends, metadata::Client& metadata, Service& blobs, UpstreamLists& lists,
-                  metadata::ManifestReader read, net::Loop& loop, Duration upstream_ttl)
+                  const backend::HubCatalog& hub, metadata::ManifestReader read, net::Loop& loop, Duration upstream_ttl)
       : backends_(backends),
         metadata_(metadata),
         blobs_(blobs),
         lists_(lists),
+        hub_(hub),
         read_(std::move(read)),
         upstream_ttl_(upstream_ttl),
         scope_(loop.executor()) {}
@@ -30,6 +33,9 @@ class BackendImporter final : public metadata::Importer {
 
   net::Task<metadata::TagFound> tag(Repository repository, TagName tag, metadata::TagFound known,
                                     metadata::Intent intent) override;
+  net::Task<Digest> upstream_tag(QualifiedTag name) override;
+  bool is_mirrored(const QualifiedTag& name) const override;
+  Result<> check_writable(const Repository& repository) const override { return backends_.check_writable(repository); }
   net::Task<metadata::ManifestRow> manifest(Repository repository, Digest digest, metadata::Intent intent,
                                             bool is_listed) override;
   bool has_upstream(const Repository& repository) const override;
@@ -59,6 +65,9 @@ class BackendImporter final : public metadata::Importer {
   net::Task<> import_all(Repository repository, std::vector<std::string> hexes);
   net::Task<bool> can_fetch_model(const backend::Place& hub, metadata::state::ManifestUse model);
 
+  // Tags of a writable backend.
+  net::Task<metadata::TagFound> follow_writable(const backend::Place& place, QualifiedTag name,
+                                                metadata::TagFound known, metadata::Intent intent);
   struct Lookup {
     Result<Digest> digest;
     bool is_late = false;  // its first caller had given up, so it also answers later ones
@@ -70,6 +79,28 @@ class BackendImporter final : public metadata::Importer {
   /// What the tag should be now. `current` is what the catalog has.
   net::Task<std::optional<Digest>> resolve(const backend::Place& place, QualifiedTag name,
                                            std::optional<Digest> current, metadata::Intent intent);
+
+  // Tags of an upstream.
+  net::Task<metadata::TagFound> follow_upstream(const backend::Place& place, QualifiedTag name,
+                                                metadata::TagFound known, metadata::Intent intent);
+  net::Task<UpstreamTags::Answer> ask_upstream(const backend::Place& place, QualifiedTag name,
+                                               metadata::TagFound known);
+  /// Also takes a late answer, for which nobody may be waiting.
+  net::Task<Digest> ask_upstream_now(const backend::Place& place, QualifiedTag name, metadata::TagFound known,
+                                     std::shared_ptr<Run> run);
+  net::Task<> take_late_answer(const backend::Place& place, QualifiedTag name, metadata::TagFound known,
+                               Result<Digest> answer);
+  /// Brings the catalog in line with the upstream's answer, and returns what to serve.
+  net::Task<metadata::TagFound> take_answer(const backend::Place& place, QualifiedTag name, metadata::TagFound known,
+                                            Result<Digest> answer, metadata::Intent intent);
+  /// Whether a cached tag stays although its upstream has deleted it.
+  net::Task<bool> outlives_upstream(const backend::Place& place, QualifiedTag name);
+  net::Task<metadata::TagFound> move_cached(const backend::Place& place, QualifiedTag name, metadata::TagFound known,
+                                            std::optional<Digest> digest, metadata::Intent intent);
+
+  /// `commit_tag`, shared, for as long as a caller with this intent waits. Without a digest it deletes the tag.
+  net::Task<> await_commit(QualifiedTag name, metadata::TagFound known, std::optional<Digest> digest,
+                           metadata::Intent intent);
   net::Task<> commit_tag(QualifiedTag name, std::optional<Digest> digest, metadata::Expectation expect);
   /// kNotFound unless the backend has the manifest for this repository.
   net::Task<> check_manifest(const backend::Place& place, Repository repository, Digest digest, bool is_listed);
@@ -82,11 +113,14 @@ class BackendImporter final : public metadata::Importer {
   metadata::Client& metadata_;
   Service& blobs_;
   UpstreamLists& lists_;
+  const backend::HubCatalog& hub_;
   const metadata::ManifestReader read_;
   const Duration upstream_ttl_;
   TtlCache<std::optional<Digest>> resolved_{10'000};  // by repository:tag
   TtlCache<Lookup> lookups_{10'000};                  // the same, and the catalog's value
   TtlCache<bool> scanned_{10'000};                    // by backend and prefix
+  TtlCache<bool> warned_{1000};                       // by repository:tag
+  UpstreamTags upstream_tags_{scope_};
   Runs runs_;
   net::Scope scope_;  // last
 };

@@ -7,7 +7,7 @@
 #include <map>
 
 #include "src/base/log.h"
-#include "src/metadata/client.h"
+#include "src/metadata/catalog.h"
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"
 #include "storage/backend/backends.h"
@@ -35,6 +35,14 @@ void merge(NamesPage& own, std::vector<std::string> more, std::size_t count) {
   own.more = own.more || goes_on || all.size() > count;
   if (all.size() > count) all.resize(count);
   own.names = std::move(all);
+}
+
+net::Task<> confirm_all(std::vector<net::Task<metadata::TagFound>> lookups) {
+  for (const auto& found : co_await net::parallel(std::move(lookups), kFoldersAtOnce)) {
+    KR_CO_CHECK(found);
+    if (found->is_unconfirmed) co_return fail(Code::kUnavailable, "the upstream has not confirmed a tag");
+  }
+  co_return Result<>();
 }
 
 /// Of names that begin with `name`, or come later, the last one before them: no name has a '~'.
@@ -188,12 +196,36 @@ net::Task<std::vector<std::string>> BackendNames::visible_tags(const backend::Pl
   co_return visible;
 }
 
+net::Task<NamesPage> BackendNames::without_deleted(NamesPage own, Repository repository, std::string after,
+                                                   std::size_t count, UpstreamList list) {
+  const auto is_listed = [&](const std::string& name) { return std::ranges::binary_search(*list.names, name); };
+  if (std::ranges::all_of(own.names, is_listed)) co_return own;
+  const auto limit = static_cast<std::uint32_t>(count);
+  KR_CO_TRY(auto page, co_await metadata_.list_tags(repository, after, limit));
+  std::vector<net::Task<metadata::TagFound>> lookups;
+  for (const auto& [tag, row] : page.tags)
+    if (row.provenance.is_cached() && !is_listed(tag.str()))
+      lookups.push_back(metadata::follow_backend(metadata_, repository, tag, metadata::TagFound{.row = row}));
+  if (lookups.empty()) co_return own;
+  const auto confirmed = co_await net::with_deadline(kListMax, confirm_all(std::move(lookups)));
+  if (!confirmed && confirmed.error().code == Code::kCancelled) co_return std::unexpected(confirmed.error());
+  KR_CO_TRY(page, co_await metadata_.list_tags(repository, after, limit));
+  NamesPage left{.names = {}, .more = page.more};
+  for (const auto& named : page.tags) left.names.push_back(named.tag.str());
+  if (!confirmed) left.stale = content::Staleness::of_backend({});
+  co_return left;
+}
+
 net::Task<NamesPage> BackendNames::with_tags(NamesPage own, Repository repository, std::string after,
                                              std::size_t count) {
   const backend::Place* const place = backends_.for_tags(repository);
   if (place == nullptr) co_return own;
   if (!place->is_written) {
     KR_CO_TRY(const auto list, co_await lists_.get(*place, place->layout.tags(repository)));
+    // A hub lists nothing.
+    if (!list.stale_age && !place->keeps_deleted_tags && place->backend->hub() == nullptr) {
+      KR_CO_TRY(own, co_await without_deleted(std::move(own), repository, after, count, list));
+    }
     KR_CO_TRY(auto names, co_await visible_tags(*place, repository, after, count, list));
     merge(own, std::move(names), count);
     if (list.stale_age) own.stale = content::Staleness::of_backend(list.stale_age);

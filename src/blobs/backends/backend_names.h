@@ -55,6 +55,11 @@ class BackendNames {
                                                    std::string after, std::size_t count,
                                                    std::optional<UpstreamList> list = {});
 
+  /// `own` without the cached tags that their upstream has deleted. A list may omit tags, so each that `list` lacks is
+  /// looked up.
+  net::Task<NamesPage> without_deleted(NamesPage own, Repository repository, std::string after, std::size_t count,
+                                       UpstreamList list);
+
   const backend::Backends& backends_;
   metadata::Client& metadata_;
   UpstreamLists& lists_;

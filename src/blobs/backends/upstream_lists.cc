@@ -47,6 +47,11 @@ std::optional<UpstreamLists::Kept> UpstreamLists::find(const std::string& key) c
   return short_.find(key, time).or_else([&] { return long_.find(key, time); });
 }
 
+Duration UpstreamLists::period_of(const Kept& kept) const {
+  const auto pages = static_cast<Duration::rep>(kept.list.names->size() / kPage + 1);
+  return std::max<Duration>(ttl_, pages * 1s);
+}
+
 void UpstreamLists::keep(const std::string& key, Kept kept) {
   const WallTime time = system_clock().wall();
   const bool is_short = kept.list.names->size() <= kShortMax;
@@ -72,10 +77,10 @@ net::Task<UpstreamList> UpstreamLists::get(const backend::Place& place, std::str
   const std::string key = place.name + " " + prefix;
   auto kept = find(key);
   const MonotonicTime began = now();
-  if (kept && began < kept->listed + ttl_) co_return kept->list;
+  if (kept && began < kept->listed + period_of(*kept)) co_return kept->list;
 
   Result<> refreshed;
-  if (!kept || began >= kept->failed + std::min(ttl_, kRetryAfter)) {
+  if (!kept || began >= kept->failed + std::min(period_of(*kept), kRetryAfter)) {
     Runs::Work work = [this, &place, prefix, key](const std::shared_ptr<Run>&) { return refresh(place, prefix, key); };
     refreshed =
         co_await runs_.join(scope_, "the listing of " + key, std::move(work), kept ? kRefreshPatience : kFirstPatience);

@@ -26,6 +26,7 @@ struct UpstreamList {
 
 class UpstreamLists {
  public:
+  /// A list is reused for `ttl`, and at least a second for each of its pages.
   UpstreamLists(net::Executor executor, Duration ttl) : ttl_(ttl), scope_(std::move(executor)) {}
   void stop() { scope_.stop_and_wait(); }
 
@@ -39,6 +40,7 @@ class UpstreamLists {
     MonotonicTime failed = MonotonicTime::min();
   };
   std::optional<Kept> find(const std::string& key) const;
+  Duration period_of(const Kept& kept) const;
   void keep(const std::string& key, Kept kept);
   net::Task<> refresh(const backend::Place& place, std::string prefix, std::string key);
 

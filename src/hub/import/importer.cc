@@ -23,6 +23,12 @@ net::Task<std::string> Importer::read_stored(content::Permit permit, Digest dige
   co_return co_await content::read_all(*source, bytes_max);
 }
 
+bool Importer::names_commit(const TagName& tag) const { return is_commit(part_of(tag).revision.str()); }
+
+bool Importer::is_importing(const QualifiedTag& name) const {
+  return importing_.find(name.str(), system_clock().wall()).has_value();
+}
+
 net::Task<Digest> Importer::resolve(backend::HubClient& hub, QualifiedTag name) {
   const Part part = part_of(name.tag);
   const bool is_file = !part.name.empty() && part.name != Part::kListing;
@@ -34,7 +40,11 @@ net::Task<Digest> Importer::resolve(backend::HubClient& hub, QualifiedTag name) 
   if (is_file) co_return fail(Code::kNotFound, "{} is not the name of a revision", name.tag.str());
   KR_CO_TRY(const auto revision, co_await find_revision(hub, {name.repository, part.revision}));
   KR_CO_TRY(const TagName commit, tag_of_part({tag_of(revision.commit).value(), part.name}));
+  KR_CO_TRY(const auto stored, co_await imported({name.repository, commit}));
+  if (stored) co_return *stored;
+  if (!names_commit(name.tag)) remember(importing_, name.str(), true, kImportTimeout);
   const auto manifest = co_await import_commit(hub, {name.repository, commit}, revision);
+  remember(importing_, name.str(), false, Duration::zero());
   // The hub's clients must not stay on the last commit that was small enough.
   const auto listing = tag_of_part({name.tag, Part::kListing});
   if (!manifest && manifest.error().code == Code::kTooLarge && part.name.empty() && listing)

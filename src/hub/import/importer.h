@@ -38,6 +38,8 @@ class Importer final : public Imports, public backend::HubCatalog {
   net::Task<std::string> hub_description(QualifiedTag name) override;
   net::Task<Excerpt> excerpt(content::Permit permit, Digest digest, http::Range range) override;
   net::Task<Digest> resolve(backend::HubClient& hub, QualifiedTag name) override;
+  bool names_commit(const TagName& tag) const override;
+  bool is_importing(const QualifiedTag& name) const override;
   net::Task<Location> locate(backend::HubClient& hub, Repository repository, Digest digest) override;
   void avoid(const backend::HubRevision& revision) override;
 
@@ -85,6 +87,7 @@ class Importer final : public Imports, public backend::HubCatalog {
   Builder builder_{deps_.metadata, deps_.blobs, deps_.pool};
   TtlCache<std::string> spellings_{1000};                       // by repository
   TtlCache<bool> at_hub_{1000};                                 // repositories that lacked only a revision
+  TtlCache<bool> importing_{1000};                              // branches whose current commit is being imported
   TtlCache<Result<Digest>> built_{1000};                        // by commit tag, briefly
   TtlCache<std::shared_ptr<const artifact::Files>> files_{16};  // by manifest
   TtlCache<bool> removed_{10'000};                              // commits that the hub no longer has

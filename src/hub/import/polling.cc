@@ -64,6 +64,10 @@ net::Task<Import> Importer::poll(ImportRequest request) {
   const QualifiedTag name = request.name;
   const Repository& repository = name.repository;
   KR_CO_TRY(auto stored, co_await net::with_deadline(2 * kPollWait, find_stored(request), "reading the tag"));
+  if (const auto tag = TagName::parse(stored.value_or("")); tag && is_importing({repository, *tag})) {
+    KR_CO_CHECK(co_await net::sleep_for(kPollWait));
+    co_return Import{ImportState::kRunning};
+  }
   if (stored) co_return Import{.reference = *stored};
   if (scope_.size() >= kRunsMax) co_return fail(Code::kOverloaded, "too many imports are running");
   if (repository_of(request.spelling).value_or(Repository()) == repository)

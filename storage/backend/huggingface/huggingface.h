@@ -18,6 +18,10 @@ class HubCatalog {
   virtual ~HubCatalog() = default;
   /// The manifest of the revision that the tag stands for. The cluster has it when this returns.
   virtual net::Task<Digest> resolve(HubClient& hub, QualifiedTag name) = 0;
+  /// Whether the tag stands for a commit or a part of one, and so never moves.
+  virtual bool names_commit(const TagName& tag) const = 0;
+  /// Whether the hub has answered, and `resolve` is importing the commit that it named.
+  virtual bool is_importing(const QualifiedTag& name) const = 0;
   /// kNotFound unless the blob is a file of one of the repository's imported revisions.
   virtual net::Task<Location> locate(HubClient& hub, Repository repository, Digest digest) = 0;
   /// The hub no longer has that commit, so `locate` should name another.

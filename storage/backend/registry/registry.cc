@@ -49,7 +49,8 @@ std::unexpected<Error> only_read() { return fail(Code::kUnsupported, "an upstrea
 
 }  // namespace
 
-net::Task<http::ClientResponse> Registry::get(http::Method method, std::string key, http::Headers headers) {
+net::Task<http::ClientResponse> Registry::get(http::Method method, std::string key, http::Headers headers,
+                                              Refused if_hidden) {
   const Options& options = client_.options();
   const std::string repository = repository_of(key);
   http::ClientRequest request;
@@ -61,8 +62,9 @@ net::Task<http::ClientResponse> Registry::get(http::Method method, std::string k
   auto response = co_await client_.send(std::move(request), repository);
   const bool is_private = !response && response.error().code == Code::kDenied && response.error().is_refusal();
   if (!key.empty() && (response ? hides_repository(*response) : is_private && options.is_mirror))
-    co_return fail(Code::kNotFound, "{} has no repository {}, or denies access to it", options.address.host,
-                   repository);
+    co_return std::unexpected(Error{
+        Code::kNotFound,
+        fmt::format("{} has no repository {}, or denies access to it", options.address.host, repository), if_hidden});
   if (!response) co_return std::unexpected(std::move(response).error());
   co_return co_await accepted(*std::move(response), options.address.host);
 }
@@ -113,10 +115,11 @@ net::Task<void> Registry::check_login() {
 net::Task<Digest> Registry::tag(std::string key) {
   http::Headers headers = accepting_manifests();
   headers.add(std::string(kPullHeader), "1");
-  auto asked = co_await get(http::Method::kHead, key, std::move(headers));
+  // Of the refusals, this one begins no pause: the repository may be created at any moment.
+  auto asked = co_await get(http::Method::kHead, key, std::move(headers), Refused::kPaused);
   if (!asked) co_return std::unexpected(std::move(asked).error());
   if (auto digest = Digest::parse(asked->headers.first("Docker-Content-Digest")); digest) co_return digest;
-  KR_CO_TRY(auto whole, co_await get(http::Method::kGet, key, accepting_manifests()));
+  KR_CO_TRY(auto whole, co_await get(http::Method::kGet, key, accepting_manifests(), Refused::kPaused));
   KR_CO_TRY(const std::string body, co_await whole.read_all(kManifestBytesMax));
   if (!Manifest::parse(body, whole.headers.first("Content-Type")))
     co_return fail(Code::kProtocol, "{} returned an invalid manifest", client_.options().address.host);

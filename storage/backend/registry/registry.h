@@ -41,8 +41,9 @@ class Registry final : public Backend {
     int pages = 0;
   };
 
-  /// A 2xx response.
-  net::Task<http::ClientResponse> get(http::Method method, std::string key, http::Headers headers);
+  /// A 2xx response. `if_hidden` marks the kNotFound for a repository that may exist, but is denied.
+  net::Task<http::ClientResponse> get(http::Method method, std::string key, http::Headers headers,
+                                      Refused if_hidden = Refused::kNothing);
   /// The same, with each lent secret in turn, and last with its own account.
   net::Task<http::ClientResponse> get_with_secrets(http::ClientRequest request, std::string repository);
   net::Task<Digest> tag(std::string key);
