@@ -92,7 +92,7 @@ class Agent:
     async def request(self, key: int, port: int, target: str, body: Any = None) -> bytes | None:
         """Tries each node once, beginning with the one that `key` selects."""
         text = "" if body is None else json.dumps(body)
-        head = f"{'POST' if text else 'GET'} {target} HTTP/1.1\r\nHost: kraken\r\nKraken-Swarm: 1\r\nContent-Length: {len(text)}\r\n\r\n"
+        head = f"{'POST' if text else 'GET'} {target} HTTP/1.1\r\nHost: localhost\r\nKraken-Swarm: 1\r\nContent-Length: {len(text)}\r\n\r\n"
         for attempt in range(len(self.plan.nodes)):
             try:
                 async with asyncio.timeout(TIMEOUT_SECONDS):

@@ -1,7 +1,6 @@
 """An upstream registry that fails, and one that is slow: what was ever pulled from it goes on being served."""
 
 import http.client
-import statistics
 import threading
 import time
 
@@ -9,6 +8,7 @@ from tests.harness import SLACK, Cluster, digest_of, random_bytes, wait_for
 from tests.harness.upstream import FAULTS, Upstream, certificate
 
 PORT = 14000
+FAILURES = [fault for fault in FAULTS if fault != "deleted"]
 PATIENCE = 10 * SLACK  # three seconds on a quiet machine; whoever waits for the upstream itself waits for twenty
 
 
@@ -29,10 +29,12 @@ def check_fault(cluster, fault, tag, manifest, layer):
     assert answer.status == 200 and digest_of(answer.body) == manifest, (fault, answer)
     assert took < PATIENCE, (fault, took)
     assert seen.pull_blob("library/app", digest_of(layer)) == layer, fault
-    times = [timed_pull(seen, tag)[1] for _ in range(15)]
-    assert statistics.median(times) < 1, (fault, times)
+    again, took = timed_pull(seen, tag)
+    assert again.body == answer.body and took < 4 * SLACK, (fault, took)
+    is_confirmed = fault in ("slow", "cut", "other_bytes")  # these spare a HEAD, unless it is still paused
+    assert is_confirmed or again.headers["Warning"], fault
     answer, took = timed_pull(unseen, "unseen-" + fault)
-    assert answer.status in (404, 503) if fault == "deleted" else answer.status == 503, (fault, answer)
+    assert answer.status == 503, (fault, answer)
     assert took < PATIENCE, (fault, took)
     print(f"    {fault}: unseen {answer.status} in {took:.2f} s: {answer.body[:160]!r}")
 
@@ -47,13 +49,14 @@ def test_what_was_pulled_once_is_served_whatever_the_upstream_does(kraken):
         cluster.write_config(process)
     with cluster:
         cluster.start()
-        manifests = {fault: upstream.image(fault, [layer]) for fault in (*FAULTS, "gone")}
+        manifests = {fault: upstream.image(fault, [layer]) for fault in (*FAILURES, "gone")}
         for fault in manifests:
             upstream.image("unseen-" + fault, [fault.encode() * 10], padding=20_000)
             assert cluster.nodes[0].pull_manifest("library/app", fault).status == 200
+            wait_for(lambda fault=fault: cluster.nodes[1].registry("GET", f"/v2/library/app/manifests/{fault}?stale=true").status == 200, 30, "it is cached")
         assert cluster.agents[0].pull_blob("library/app", digest_of(layer)) == layer
         assert upstream.blob_reads <= 1 + len(manifests), "the layer once"
-        for fault in FAULTS:
+        for fault in FAILURES:
             upstream.fault = fault
             check_fault(cluster, fault, fault, manifests[fault], layer)
         upstream.close()

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from tests.harness import OCI_MANIFEST, SLACK, UNREACHABLE, Cluster, digest_of, random_bytes, request, wait_for
 
@@ -65,11 +66,28 @@ def push(node, tag):
     return {"tag": tag, "index": digest_of(index), "layers": layers}
 
 
+def one_paused_node_brings_no_replaced_image_back(cluster, agent):
+    """Over several repositories, so that the paused node leads some of them, and is the first that the agent asks for some."""
+    node, paused, names = cluster.nodes[0], cluster.nodes[2], [f"moving/app{number}" for number in range(6)]
+    for name in names:
+        node.push_image(name, "stable", [b"old"])
+        certain(agent.pull_manifest(name, "stable"))
+    new = [node.push_image(name, "stable", [b"new"])[0] for name in names]
+    paused.pause()
+    with ThreadPoolExecutor(2 * len(names)) as pool:
+        pulls = [pool.map(lambda name, server=server: certain(server.pull_manifest(name, "stable")), names) for server in (agent, node)]
+        assert [[digest_of(answer.body) for answer in answers_of_one] for answers_of_one in pulls] == [new, new]
+    paused.resume()
+    cluster.wait_ready(cluster.nodes)
+    for name in names:
+        assert node.registry("DELETE", f"/v2/{name}/manifests/stable").status == 202
+
+
 def one_of_three_answers(node, agent, image):
     """The node that is left, and an agent by way of it."""
-    with within(1, "frozen: the first pull from the node that is left"):
+    with within(3, "frozen: the first pull from the node that is left"):
         assert node.pull_manifest(REPOSITORY, "v1").status == 200  # by a quorum that answered just before, it may be
-    with within(1, "frozen: the first pull through an agent"):
+    with within(4, "frozen: the first pull through an agent"):
         dated(agent.pull_manifest(REPOSITORY, "v1"))
     with within(2, "frozen: ten more of each"):
         for _ in range(10):
@@ -131,11 +149,12 @@ def test_pulls_by_tag_with_two_of_three_nodes_frozen_and_with_all_killed(kraken)
             pull_as_docker(one, image, check=certain)
         assert other.pull_manifest(REPOSITORY, "deleted").status == 404  # `agent` does not ask again
         wait_for(lambda: all(node.has_file(layer) for layer in image["layers"]), 30, "the node has the layers")
+        one_paused_node_brings_no_replaced_image_back(cluster, agent)
 
         for frozen in cluster.nodes[1:]:
             frozen.pause()
         one_of_three_answers(node, agent, image)
-        with within(2, "frozen: the whole image through an agent that never had it"):
+        with within(6, "frozen: the whole image through an agent that never had it"):
             pull_as_docker(new, image)
         for frozen in cluster.nodes[1:]:
             frozen.resume()

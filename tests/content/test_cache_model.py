@@ -61,7 +61,8 @@ class Run:
 
     def pull_whole(self, client, tag, why):
         image = (self.images | self.withdrawn)[tag]
-        expect(client.resolve(tag), image.name, why)
+        if tag in self.images or tag in self.pinned:
+            expect(client.resolve(tag), image.name, why)
         expect(client.can_pull(image), True, why)
 
     def pull(self):
@@ -82,7 +83,7 @@ class Run:
 
     def list_tags(self):
         client = self.anyone()
-        eventually(lambda: expect(set(client.tags()) >= set(self.images), True, "rule 13: the upstream's tags"))
+        eventually(lambda: expect(set(client.tags()) - self.pinned, set(self.images) - self.pinned, "rules 13 and 16: the upstream's tags"))
         self.listed_tags = self.listed_tags or set(self.images)
 
     def pin(self):
@@ -106,6 +107,8 @@ class Run:
             for part in {image, *image.children}:
                 del self.upstream.blobs[part.name]
             self.withdrawn[tag] = self.images.pop(tag)
+            client, wanted = self.anyone(), image.name if tag in self.pinned else 404
+            eventually(lambda: expect(client.resolve(tag), wanted, "rule 16: a tag that the upstream has deleted"))
 
     def outage(self):
         self.upstream.refusals["/"] = 503

@@ -175,8 +175,7 @@ class Run:
         for tag, image in self.model.tags.items():
             answer = agent.request("GET", f"manifests/{tag}")
             expect(answer.status, 200, "agent: status of a tag")
-            if "Kraken-Stale" not in answer.headers:
-                expect(answer.body, image.body, "agent: tag")
+            expect(answer.body, image.body, "agent: tag")
             if not self.bucket_is_down:
                 expect(agent.can_pull(image), True, f"rule 4, agent: {image} can be pulled")
 

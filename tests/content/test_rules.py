@@ -124,7 +124,7 @@ def test_the_cache_is_evicted_before_a_push_is_refused(site: Site, tools: Tools,
 
 
 def test_ns_selects_the_upstream_on_nodes_and_agents(kraken: str) -> None:
-    with Site(kraken, agents=1, registry={"reject_unknown_ns": True}) as site:
+    with Site(kraken, agents=1) as site:
         host = f"{site.subnet.prefix}.203"
         second = Upstream(host, 5000)
         site.cleanup.callback(second.close)
@@ -143,8 +143,9 @@ def test_ns_selects_the_upstream_on_nodes_and_agents(kraken: str) -> None:
             process.stop()
         site.agents[0].start()
         wait_for(lambda: site.agents[0].log_text().count("agent.started") == 2, 30, "the agent listens")
-        answer = client.request("GET", "manifests/v1?ns=second.example")
+        answer = client.request("GET", f"manifests/{two.name}?ns=second.example")
         assert answer.body == two.body, answer
+        assert client.resolve("v1?ns=second.example") == 503
 
 
 def test_a_backend_that_cannot_be_set_up_is_down_until_it_can(site: Site) -> None:

@@ -71,6 +71,7 @@ class Upstream:
         self.tags: dict[str, str] = {}
         self.referrers: dict[str, list[dict[str, object]]] | None = None  # by subject; if set, tags are listed too
         self.requests: list[str] = []  # their paths
+        self.arrivals: list[tuple[float, str]] = []  # the same, each with its monotonic time
         self.refusals: dict[str, int] = {}  # a status for the paths that contain the key
         self.password: str | None = None  # USER:PASSWORD that every request needs
         self.is_closed = False
@@ -135,6 +136,7 @@ class Upstream:
         is_blob = "/blobs/" in exchange.path
         fault = self.fault
         self.requests.append(exchange.path)
+        self.arrivals.append((time.monotonic(), exchange.path))
         for part, status in list(self.refusals.items()):
             if part in exchange.path:
                 return self.reply(exchange, status, b"", {"WWW-Authenticate": 'Basic realm="upstream"'}, with_body)

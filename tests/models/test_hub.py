@@ -53,6 +53,16 @@ def test_requests_to_all_nodes_wait_for_one_slow_import(site: Site) -> None:
     assert site.hub.sent["acme/slow", "slow.json"] == 1000
 
 
+def test_the_next_download_gets_a_branch_that_has_moved(site: Site) -> None:
+    for version in (b"old", b"new"):
+        commit = site.hub.publish("acme/moving", {"moving.json": version})
+        if version == b"new":  # its import takes longer than a cached tag waits for an upstream
+            held = site.hub.held["moving.json"] = threading.Event()
+            threading.Timer(4, held.set).start()
+        answer = site.agents[0].registry("GET", "/hf/acme/moving/resolve/main/moving.json")
+        assert (answer.body, answer.headers["X-Repo-Commit"], answer.headers["Warning"]) == (version, commit, None)
+
+
 def test_a_dropped_model_is_imported_again(site: Site) -> None:
     files = model(21, 200_000)
     commit = site.hub.publish("acme/dropped", files)

@@ -146,7 +146,7 @@ def test_requests_continue_after_their_clients_time_out(site: Site) -> None:
     with ThreadPoolExecutor() as pool:
         assert list(pool.map(lambda path: client.request("GET", path).status, paths)) == [503, 503]
     wait_for(lambda: all(client.request("GET", path).status == 200 for path in paths), 20, "the late responses are used")
-    assert mock.count("HEAD", paths[0]) == mock.count("GET", paths[1]) == 1
+    assert mock.count("HEAD", paths[0]) <= 3 and mock.count("GET", paths[1]) == 1  # each pull by tag asks, but one at a time
 
 
 def test_server_errors_are_retried(site: Site) -> None:

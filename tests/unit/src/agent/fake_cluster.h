@@ -98,6 +98,8 @@ struct FakeCluster {
   }
 
   std::atomic<bool> no_quorum{false};
+  std::atomic<bool> is_protected{false};    // every tag
+  std::atomic<bool> is_unconfirmed{false};  // by its upstream
   std::string enclosed;                      // with every tag; guarded by `mutex`
   std::vector<std::string> known_manifests;  // what each request for a tag said; the same
   net::Task<void> get_tag(http::Exchange& exchange) {
@@ -114,6 +116,8 @@ struct FakeCluster {
     if (no_quorum && !stale) co_return co_await exchange.reply(503);
     http::Headers headers;
     if (stale) headers = {{"Kraken-Stale", "age=12.500, index=7"}, {"Warning", "110 kraken \"stale\""}};
+    if (is_unconfirmed) registry::add_stale_headers(headers, content::Staleness::of_backend({}));
+    if (is_protected) headers.add("Kraken-Tag-Traits", "immutable");
     co_return co_await exchange.reply(found.empty() ? 404 : 200, std::move(headers), found);
   }
   net::Task<void> get_metainfo(http::Exchange& exchange) {

@@ -46,11 +46,40 @@ TEST(TagLookup, ATagThatWasServedIsServedWhileNoNodeAnswersAlsoAfterARestart) {
   EXPECT_TRUE(unknown.headers.has("Retry-After"));
 }
 
-TEST(TagLookup, StrictlyATagIsNeverAnsweredFromMemory) {
+TEST(TagLookup, StrictlyAnImmutableTagIsServedWithoutNodesAlsoAfterARestart) {
+  FakeCluster cluster;
+  cluster.tag("library/app:v1", cluster.put(kManifest));
+  cluster.is_protected = true;
+  TemporaryFolder folder;
+  {
+    TestAgent agent(cluster.hosts(), folder.path());
+    EXPECT_EQ(agent.registry(kGet, kPath).status, 200);
+  }
+  cluster.server->stop(0ms);
+  TestAgent agent(cluster.hosts(), folder.path());
+  EXPECT_EQ(agent.registry(kGet, kPath).body, kManifest);
+}
+
+TEST(TagLookup, AnUpstreamsFailureReachesTheClientAsAWarning) {
+  FakeCluster cluster;
+  cluster.tag("library/app:v1", cluster.put(kManifest));
+  cluster.is_unconfirmed = true;
+  TestAgent strict(cluster.hosts());
+  Lenient lenient(cluster);
+  for (const auto& got : {strict.registry(kGet, kPath), lenient.registry(kGet, kPath)}) {
+    EXPECT_EQ(got.body, kManifest);
+    EXPECT_TRUE(got.headers.first("Warning").contains("backend"));
+  }
+}
+
+TEST(TagLookup, StrictlyATagThatMayMoveIsNeverAnsweredFromMemory) {
   FakeCluster cluster;
   cluster.tag("library/app:v1", cluster.put(kManifest));
   TestAgent agent(cluster.hosts());
-  EXPECT_EQ(agent.registry(kGet, kPath).status, 200);
+  for (const bool is_protected : {true, false}) {
+    cluster.is_protected = is_protected;
+    EXPECT_EQ(agent.registry(kGet, kPath).status, 200);
+  }
   cluster.server->stop(0ms);
   EXPECT_EQ(agent.registry(kGet, kPath).status, 503);
 }
@@ -94,7 +123,7 @@ TEST(TagLookup, FrozenNodesAreWaitedForOnceAndNoticedWhenTheyAreBack) {
   EXPECT_TRUE(agent.registry(kGet, kPath).headers.has("Warning"));
   const auto began = std::chrono::steady_clock::now();
   for (int i = 0; i < 10; ++i) EXPECT_TRUE(agent.registry(kGet, kPath).headers.has("Warning"));
-  EXPECT_LT(std::chrono::steady_clock::now() - began, 5s) << "ten waits of 0.9 s";
+  EXPECT_LT(std::chrono::steady_clock::now() - began, 5s) << "no further wait of five seconds";
   cluster.frozen = false;
   EXPECT_TRUE(eventually([&] { return !agent.registry(kGet, kPath).headers.has("Warning"); }));
 }
@@ -115,11 +144,24 @@ TEST(TagLookup, SlowNodesServeEverythingThatHasNoFallback) {
   EXPECT_EQ(agent.registry(kGet, "/v2/library/app/manifests/absent").status, 404);
 }
 
-TEST(TagLookup, SlowNodesStillUpdateARememberedTag) {
+TEST(TagLookup, ANodeThatWaitsForAnElectionIsNotOvertakenByMemory) {
   FakeCluster cluster;
   cluster.tag("library/app:v1", cluster.put(kManifest));
   Lenient agent(cluster);
   EXPECT_EQ(agent.registry(kGet, kPath).status, 200);
+  const std::string moved = std::string(kManifest) + "\n";
+  cluster.tag("library/app:v1", cluster.put(moved));
+  cluster.latency = 2s;
+  EXPECT_EQ(agent.registry(kGet, kPath).body, moved);
+}
+
+TEST(TagLookup, SlowNodesStillEndTheProtectionOfATag) {
+  FakeCluster cluster;
+  cluster.tag("library/app:v1", cluster.put(kManifest));
+  cluster.is_protected = true;
+  TestAgent agent(cluster.hosts());
+  EXPECT_EQ(agent.registry(kGet, kPath).status, 200);
+  cluster.is_protected = false;
   const std::string moved = std::string(kManifest) + "\n";
   cluster.tag("library/app:v1", cluster.put(moved));
   cluster.latency = 1200ms;
@@ -129,6 +171,7 @@ TEST(TagLookup, SlowNodesStillUpdateARememberedTag) {
 TEST(TagLookup, ARememberedTagWhoseManifestIsGoneIsLookedUpStrictly) {
   FakeCluster cluster;
   cluster.tag("library/app:v1", Digest::of("deleted"));
+  cluster.is_protected = true;
   Lenient agent(cluster);
   EXPECT_EQ(agent.api(kGet, "/tags/library%2Fapp:v1").status, 200);
   cluster.tag("library/app:v1", cluster.put(kManifest));

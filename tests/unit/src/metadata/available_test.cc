@@ -39,7 +39,7 @@ class AvailableTest : public testing::Test {
 
   boost::asio::io_context loop_;
   FakePort port_;
-  Client client_{port_, port_.shards(), port_.blocks};
+  Client client_{port_, port_.shards(), port_.blocks, {.read_deadline = 1s, .election_max = 200ms}};
 };
 
 TEST_F(AvailableTest, WithAQuorumAReadIsLinearizable) {
@@ -51,18 +51,28 @@ TEST_F(AvailableTest, WithAQuorumAReadIsLinearizable) {
 
 TEST_F(AvailableTest, WithoutAQuorumAReplicaAnswersAndOnlyTheFirstReadWaits) {
   port_.set_down(true);
-  port_.set_stale(7, 400ms);  // there may be an election
+  port_.set_stale(7, 4s);
   const Seen first = read();
   ASSERT_TRUE(first.found) << first.found.error().to_string();
   ASSERT_TRUE(first.stale);
   EXPECT_EQ(first.stale->index, 7U);
-  EXPECT_EQ(first.stale->age, 400ms);
+  EXPECT_EQ(first.stale->age, 4s);
   EXPECT_GE(first.took, 600ms);
   port_.set_stale(7, 5s);
   const Seen next = read();
   ASSERT_TRUE(next.stale);
   EXPECT_EQ(next.stale->age, 5s);
   EXPECT_LT(next.took, 300ms) << "the quorum was lacking a moment ago, and no leader was heard since";
+}
+
+TEST_F(AvailableTest, AReplicaIsNotBelievedDuringAnElectionEvenAfterARecentOutage) {
+  port_.set_down(true);
+  port_.set_stale(7, 5s);
+  ASSERT_TRUE(read().stale);
+  port_.set_stale(8, 400ms);
+  const Seen seen = read();
+  ASSERT_FALSE(seen.found);
+  EXPECT_FALSE(seen.stale);
 }
 
 TEST_F(AvailableTest, AReplicaThatHearsItsLeaderIsNotBelieved) {
@@ -102,6 +112,31 @@ TEST_F(AvailableTest, ASlowQuorumAnswersIfNoReplicaCan) {
     ASSERT_TRUE(seen.found) << seen.found.error().to_string();
     EXPECT_FALSE(seen.stale);
   }
+}
+
+/// The process is paused during its first read, and finds its leader when it wakes.
+struct PausedPort final : Port {
+  net::Task<std::string> propose(ShardId shard, std::string command, Duration deadline) override {
+    return inner.propose(shard, std::move(command), deadline);
+  }
+  net::Task<std::string> query(ShardId shard, std::string query, Read read, Duration deadline) override {
+    if (std::exchange(was_paused, true)) co_return co_await inner.query(shard, std::move(query), read, deadline);
+    KR_CO_CHECK(co_await net::sleep_for(1s));
+    co_return fail(Code::kDeadlineExceeded, "timed out");
+  }
+  net::Task<StaleAnswer> query_stale(ShardId shard, std::string query, Duration deadline) override {
+    return inner.query_stale(shard, std::move(query), deadline);
+  }
+  FakePort inner;
+  bool was_paused = false;
+};
+
+TEST_F(AvailableTest, APauseOfThisProcessIsNoLackOfAQuorum) {
+  PausedPort paused;
+  paused.inner.set_stale(7, 1s);
+  const Seen seen = read(Client(paused, paused.inner.shards(), paused.inner.blocks, {.election_max = 300ms}));
+  ASSERT_TRUE(seen.found) << seen.found.error().to_string();
+  EXPECT_FALSE(seen.stale);
 }
 
 TEST_F(AvailableTest, OnceALeaderIsHeardAgainReadsAreLinearizableAtOnce) {
