@@ -166,7 +166,7 @@ class Running final : public Agent {
         tags_(cluster_, tag_memory_, pool, loops.at(0).executor(), config_.agent.tags == registry::kTagsWithoutQuorum),
         referrers_(cluster_, pool, std::filesystem::path(config_.cache_dir()) / kReferrersName),
         aliases_(cluster_, pool, std::filesystem::path(config_.cache_dir()) / kAliasesName),
-        mirrors_(cluster_, tags_, pool, std::filesystem::path(config_.cache_dir()) / kMirrorsName),
+        mirrors_(cluster_, pool, std::filesystem::path(config_.cache_dir()) / kMirrorsName),
         peer_access_(std::filesystem::path(config_.cache_dir()) / kPeerAccessName, config_.p2p.grace, !certificates_->identity().empty()),
         trust_follower_(certificates_->trust(), cluster_, pool, std::filesystem::path(config_.cache_dir()) / kTrustName),
         seeding_(cluster_, *storage_, config_.agent.direct_max),

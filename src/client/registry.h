@@ -19,7 +19,6 @@ struct Credentials {
   backend::RegistryCredentials::Value login = {};
   bool is_login_local = false;  // it was saved for this very port on loopback, so any connection may carry it
 };
-};
 
 class Registry {
  public:

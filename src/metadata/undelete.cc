@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "src/metadata/aliases.h"
+#include "src/metadata/catalog.h"
 #include "src/metadata/client_ask.h"
 #include "src/metadata/image.h"
 #include "src/metadata/state/mutants.h"
@@ -32,6 +33,7 @@ net::Task<> restore_name(Client& client, ManifestReader read, ManifestPush push)
 }
 
 net::Task<ManifestPush> push_again(Client& client, ManifestReader read, Repository repository, Digest digest) {
+  KR_CO_CHECK(check_writable(client, repository));
   auto reading = read_manifest(client, std::move(read), repository, digest);
   const auto body = co_await std::move(reading);
   if (!body && body.error().code == Code::kNotFound)

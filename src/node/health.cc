@@ -142,6 +142,7 @@ void Health::add_content_problems(admin::Condition& out) const {
   add("content", "pins", jobs_.pins->failures());
   add("no_copy", runtime_.label + ":evicted blobs", storage_.blobs->cache.losses());
   if (!external_.backends) return;
+  if (std::string note = storage_.misplaced_tags->note(); !note.empty()) out.notes.push_back(std::move(note));
   std::map<std::string, std::string> unusable = external_.upstreams->problems();
   for (const auto& [place, failure] : external_.backends->setup_failures()) {
     if (place->is_written) {

@@ -89,6 +89,7 @@ http::Rules Servers::rules(http::Ports ports) {
   rules.insert(rules.end(), {http::Rule::wait_for_turn(),
                              {expects_other_cluster, refuse_other_cluster},
                              registry::mirror_rule(*mirrors_),
+                             mirrors_->push_rule(),
                              teams::pull_secret_rule(teams.pull_secrets, runtime_.gate != nullptr),
                              registry::mirror_permission_rule(),  // now that it is known whether the repository is public
                              teams::quota_rule(teams.quotas),

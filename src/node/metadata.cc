@@ -126,6 +126,7 @@ Result<metadata::ClientOptions> Metadata::client_options() {
   options.is_upgrade_finished = [this] { return groups->ring()->version == group::kKnownVersion; };
   options.members_only = config_.access.is_on();
   options.hold = config_.gc.hold;
+  options.election_max = config_.raft.election_max;
   options.grace = config_.gc.grace;
   options.clock = &system_clock();
   options.references_lost = [this] {

@@ -139,11 +139,18 @@ void Backends::add(const config::Backend& entry, bool blobs, bool tags, http::Cl
                                                     pace_of(entry.bandwidth.ingress_bits_per_sec, nodes), means.pauses,
                                                     entry.connections_per_download());
     const auto* const upstream = std::get_if<config::RegistryBackend>(&entry.settings);
+    const auto* const hub = std::get_if<config::HuggingFaceBackend>(&entry.settings);
+    const bool keeps_deleted_tags =
+        upstream != nullptr ? upstream->keep_deleted_tags : hub != nullptr && hub->keep_deleted_tags;
+    const std::string strip_prefix = upstream != nullptr ? traits.layout.root()
+                                     : hub != nullptr    ? hub->strip_prefix
+                                                         : std::string();
     places_.push_back(std::make_unique<const Place>(
         name, traits.is_written, made.keeps_blobs, made.keeps_tags, entry.must_ready, std::move(traits.layout),
         std::move(watched), entry.deletes, entry.purges && traits.is_written && made.keeps_blobs,
         std::holds_alternative<config::ShadowBackend>(entry.settings),
-        upstream != nullptr && upstream->passthrough ? make_secret_check(entry, means) : nullptr));
+        upstream != nullptr && upstream->passthrough ? make_secret_check(entry, means) : nullptr, keeps_deleted_tags,
+        strip_prefix));
     made.place = places_.back().get();
   }
   entries_.push_back(std::move(made));
@@ -288,6 +295,26 @@ Result<std::optional<Repository>> Backends::mirror_of(std::string_view host, con
     }
   }
   return fail(Code::kNotFound, "repository {} of {} is not mirrored", repository.str(), wanted);
+}
+
+Result<> Backends::check_writable(const Repository& repository) const {
+  const std::string& name = repository.str();
+  const auto owns_name = [&](const Place* place) {
+    return place != nullptr && !place->strip_prefix.empty() && name.starts_with(place->strip_prefix);
+  };
+  if (!name.starts_with(kUpstreamSelector) && !owns_name(for_blobs(name)) && !owns_name(for_tags(repository)))
+    return {};
+  return fail(Code::kDenied,
+              "{} stands for a repository of an upstream, so nothing can be pushed or restored to it; push to the "
+              "upstream or under another name. `kraken cache drop` brings back a deleted tag of the upstream",
+              name);
+}
+
+std::set<std::string> Backends::upstream_prefixes() const {
+  std::set<std::string> prefixes{std::string(kUpstreamSelector)};
+  for (const Place* place : places())
+    if (!place->strip_prefix.empty()) prefixes.insert(place->strip_prefix);
+  return prefixes;
 }
 
 std::vector<std::pair<const Place*, std::string>> Backends::setup_failures() const {

@@ -42,11 +42,14 @@ struct Place {
   bool has_shadow = false;  // writes go to a second store as well, of which a read proves nothing
   /// Null unless pull secrets pass through. After an error, they cannot be checked.
   Result<std::shared_ptr<SecretCheck>> secret_check = nullptr;
+  bool keeps_deleted_tags = false;  // cached tags stay when this upstream deletes them
+  std::string strip_prefix = {};    // of an upstream; nothing is pushed below it
   bool is_durable() const { return is_written && !name.starts_with('~'); }
   /// The digest that is stored as text under `key`.
   net::Task<Digest> link(std::string key) const;
   net::Task<bool> has(std::string key) const;
-  /// The manifest that it names under a tag. kCorrupt: what stands there is no digest.
+  /// The manifest that it names under a tag. kCorrupt: what stands there is no digest. A kNotFound that
+  /// `is_refusal` proves no deletion: the upstream denies access, as some do for a repository that they lack.
   net::Task<Digest> tag(Repository repository, TagName tag) const;
   /// Of what it could keep and nobody has: to be asked whether it answers.
   std::string absent_key() const;
@@ -79,6 +82,10 @@ class Backends {
   /// The name in this cluster of `repository` at the upstream `host`. None: no entry names that host. kNotFound: its
   /// entries do not cover the repository.
   Result<std::optional<Repository>> mirror_of(std::string_view host, const Repository& repository) const;
+  /// kDenied: the name stands for an upstream's repository, by `ns--HOST/` or by its `strip_prefix`.
+  Result<> check_writable(const Repository& repository) const;
+  /// Each name that `check_writable` refuses begins with one of these.
+  std::set<std::string> upstream_prefixes() const;
   /// One message for each backend that cannot be set up.
   std::vector<std::pair<const Place*, std::string>> setup_failures() const;
   /// Of all backends.

@@ -87,8 +87,7 @@ def test_pruning_drills_and_cached_images(kraken: str) -> None:
         assert "nothing was pruned" in site.refused(6, "prune", "--yes") and site.saved_blob(layer_of(images[0])).exists()
 
         site.backup("create", "--with-cached")
-        site.upstream.blobs.clear()
-        site.upstream.tags.clear()
+        site.upstream.refusals["/"] = 503
         site.restart(wipe=True)
         site.backup("restore", "--yes")
         assert site.client("upstream/app").resolve("v1") == cached.name and site.client("upstream/app").can_pull(cached)

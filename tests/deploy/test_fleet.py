@@ -31,7 +31,7 @@ def test_mirrors_are_reloaded_and_never_mix(kraken):
             node.process.send_signal(signal.SIGHUP)
             wait_for(lambda: len(json.loads(agent.registry("GET", "/registries").body)["registries"]) == 1 + len(mirrors), 30, "the list is reloaded")
 
-        assert resolve("app", "v1?ns=other.test") == ours
+        assert resolve("app", "v1?ns=other.test") == 404
         assert resolve("app", "v1?ns=other.test", **{"Kraken-Upstream-Only": "true"}) == 404
         assert resolve("kraken--mirror/other.test/app") == resolve("app", Host="[::ffff:127.0.0.1]:16000") == 404
 
