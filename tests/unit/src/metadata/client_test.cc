@@ -93,7 +93,7 @@ class MetadataClient : public testing::Test {
   boost::asio::io_context loop_;
   FakePort port{Shards::make(8).value()};
   std::uint64_t random_ = 0;
-  Client client{port, port.shards(), port.blocks, {6s, 10s, [this] { return ++random_; }}};
+  Client client{port, port.shards(), port.blocks, {.random = [this] { return ++random_; }}};
 };
 
 TEST_F(MetadataClient, ABlobThatWasPushedIsFoundWithItsMetainfo) {

@@ -30,8 +30,16 @@ TEST(PrivateFolder, AStoreClosesItsDirectoriesAtEveryStartButNotTheirParent) {
 TEST(PrivateFolder, ASharedDirectoryIsRefusedAndStaysShared) {
   const kraken::test::TemporaryFolder shared;
   ASSERT_EQ(::chmod(shared.path().c_str(), 01777), 0);
+  std::filesystem::create_directory(shared.path() / "of-another-program");
   EXPECT_FALSE(file::make_private_folder(shared.path()));
   EXPECT_EQ(mode_of(shared.path()), 01777U);
+}
+
+TEST(PrivateFolder, ANewTmpfsIsNotShared) {
+  const kraken::test::TemporaryFolder mount;
+  ASSERT_EQ(::chmod(mount.path().c_str(), 01777), 0);
+  EXPECT_TRUE(file::make_private_folder(mount.path()));
+  EXPECT_EQ(mode_of(mount.path()), 0700U);
 }
 
 TEST(PrivateFolder, AVolumeOfAnotherOwnerMayBeOpenToItsGroupOnly) {
