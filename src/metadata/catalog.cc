@@ -20,7 +20,7 @@ TagTraits traits_of(const Client& client, const QualifiedTag& name, const TagRow
   const bool is_cached = row.provenance.is_cached();
   return {.is_immutable = row.revision != 0 && protection.from_overwrite && protection.from_delete,
           .is_mirrored = is_cached,
-          .hides_upstream = !row.provenance.is_imported() && importer != nullptr && importer->is_mirrored(name)};
+          .hides_upstream = !is_cached && importer != nullptr && importer->is_mirrored(name)};
 }
 
 net::Task<TagFound> find_upstream_tag(Client& client, QualifiedTag name) {

@@ -87,12 +87,19 @@ net::Task<bool> Place::has(std::string key) const {
 net::Task<Digest> Place::tag(Repository repository, TagName tag) const { return link(layout.tag(repository, tag)); }
 
 net::Task<Digest> Place::link(std::string key) const {
+  KR_CO_TRY(const LinkValue found, co_await read_link(std::move(key)));
+  co_return found.digest;
+}
+
+net::Task<LinkValue> Place::read_link(std::string key) const {
   constexpr std::size_t kLinkBytesMax = 256;
   KR_CO_TRY(std::string link, co_await backend->read_small(key, kLinkBytesMax));
   while (link.ends_with('\n') || link.ends_with('\r') || link.ends_with(' ')) link.pop_back();
+  const bool is_confirmed = !link.ends_with(Registry::kUnconfirmed);
+  if (!is_confirmed) link.resize(link.size() - Registry::kUnconfirmed.size());
   auto digest = Digest::parse(link);
   if (!digest) co_return fail(Code::kCorrupt, "{} does not contain a manifest digest: {}", key, digest.error().detail);
-  co_return digest;
+  co_return LinkValue{*digest, is_confirmed};
 }
 
 std::string Place::absent_key() const {

@@ -28,6 +28,11 @@ class HubCatalog;
 class SecretCheck;
 struct HubLink;
 
+struct LinkValue {
+  Digest digest;
+  bool is_confirmed = true;  // false: the upstream is a cache too, and warns that this may be old
+};
+
 /// A backend as the cluster uses it.
 struct Place {
   std::string name;  // by which blobs' records know it; with a '~' in front it may lose what it has
@@ -47,9 +52,10 @@ struct Place {
   bool is_durable() const { return is_written && !name.starts_with('~'); }
   /// The digest that is stored as text under `key`.
   net::Task<Digest> link(std::string key) const;
+  net::Task<LinkValue> read_link(std::string key) const;
   net::Task<bool> has(std::string key) const;
   /// The manifest that it names under a tag. kCorrupt: what stands there is no digest. A kNotFound that
-  /// `is_refusal` proves no deletion: the upstream denies access, as some do for a repository that they lack.
+  /// `is_refusal` proves no deletion: the upstream denies access, or something else has answered in its place.
   net::Task<Digest> tag(Repository repository, TagName tag) const;
   /// Of what it could keep and nobody has: to be asked whether it answers.
   std::string absent_key() const;

@@ -5,6 +5,7 @@ import itertools
 import resource
 import time
 from collections import Counter
+from pathlib import Path
 
 import pytest
 
@@ -58,6 +59,10 @@ def test_only_a_deletion_ends_a_cached_tag_and_nothing_is_pushed_under_its_name(
         upstream.referrers = {}  # so that it lists its tags
         early, (node,), (agent,) = make_image("early"), site.nodes, site.agents
         assert site.start().client("hub/app").push(early, "early") == 201
+        link = Path(site.backend.root, "docker/registry/v2/repositories/hub/app/_manifests/tags/adopted/current/link")
+        link.parent.mkdir(parents=True)
+        link.write_text(early.name)
+        wait_for(lambda: pulled(node, "hub/app", "adopted")[0] == pulled(node, "hub/app", "adopted?stale=true")[0] == early.name, 30, "the tag is adopted")
         entries = [registry_entry("^hub/", upstream, strip_prefix="hub/"), registry_entry("^kept/", upstream, strip_prefix="kept/", keep_deleted_tags=True)]
         site.configure(backends=[*entries, *site.settings["backends"]])
         site.restart()
@@ -67,6 +72,11 @@ def test_only_a_deletion_ends_a_cached_tag_and_nothing_is_pushed_under_its_name(
         for repository, tag in [("hub/app", "pulled"), ("hub/app", "idle"), ("hub/denied", "denied"), ("kept/app", "pulled")]:
             assert pulled(agent, repository, tag) == (digests[tag], False)
             wait_for(lambda repository=repository, tag=tag: pulled(node, repository, f"{tag}?stale=true")[0] == digests[tag], 30, "the tag is cached")
+        upstream.headers = {"Kraken-Stale": "age=unknown, index=0"}  # another cache, whose own upstream is down
+        assert pulled(agent, "hub/app", "pulled") == (digests["pulled"], True)
+        upstream.headers, upstream.refusals = {"Content-Type": "text/html"}, {"/": 404}  # a proxy without a route
+        assert pulled(agent, "hub/app", "idle") == (digests["idle"], True)
+        upstream.headers, upstream.refusals = {}, {}
         site.command("cache", "pin", "hub/app:pinned")
         for tag in ("pulled", "idle", "pinned", "denied"):
             del upstream.tags[tag]
@@ -75,7 +85,8 @@ def test_only_a_deletion_ends_a_cached_tag_and_nothing_is_pushed_under_its_name(
         assert pulled(agent, "hub/app", digests["pulled"]) == pulled(agent, "kept/app", "pulled") == (digests["pulled"], False)
         assert pulled(agent, "hub/app", "pinned") == (digests["pinned"], False)
         assert pulled(agent, "hub/denied", "denied") == (digests["denied"], True)
-        assert site.client("hub/app").tags() == ["early", "pinned"]
+        assert pulled(agent, "hub/app", "adopted") == (early.name, False)
+        assert site.client("hub/app").tags() == ["adopted", "early", "pinned"]
 
         for repository in ("hub/app", "ns--other.example/app"):
             escaped, client = repository.replace("/", "%2F"), site.client(repository)

@@ -73,6 +73,7 @@ class Upstream:
         self.requests: list[str] = []  # their paths
         self.arrivals: list[tuple[float, str]] = []  # the same, each with its monotonic time
         self.refusals: dict[str, int] = {}  # a status for the paths that contain the key
+        self.headers: dict[str, str] = {}  # added to every response
         self.password: str | None = None  # USER:PASSWORD that every request needs
         self.is_closed = False
         self.failed_logins = 0
@@ -190,7 +191,7 @@ class Upstream:
         second_half_at: float = float("inf"),
     ) -> None:
         exchange.send_response(status)
-        for name, value in headers.items():
+        for name, value in (headers | self.headers).items():
             exchange.send_header(name, value)
         exchange.send_header("Content-Length", str(len(body)))
         exchange.end_headers()

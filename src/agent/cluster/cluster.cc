@@ -234,10 +234,10 @@ net::Task<Cluster::Tag> Cluster::ask_tag(QualifiedTag tag, NodeRequest question)
                 TagTraits::parse(answer.headers.first(registry::kTagTraitsHeader))};
 }
 
-net::Task<Cluster::Tag> Cluster::tag(QualifiedTag tag, std::string known_manifest, NodeRequest::Kind kind) {
+net::Task<Cluster::Tag> Cluster::tag(QualifiedTag tag, std::string known_manifest) {
   NodeRequest question{.target = tag_path(tag),
                        .headers = tag_headers(registry::kTagsStrict, std::move(known_manifest)),
-                       .kind = kind};
+                       .kind = NodeRequest::Kind::kHeld};
   co_return co_await ask_tag(std::move(tag), std::move(question));
 }
 

@@ -85,7 +85,7 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
     bool is_linearizable() const { return !stale || stale->is_backends; }
   };
   /// Linearizable. `known_manifest` is for registry::kKnownManifestHeader; empty: none is wanted.
-  net::Task<Tag> tag(QualifiedTag tag, std::string known_manifest = {}, NodeRequest::Kind kind = NodeRequest::Kind::kHeld);
+  net::Task<Tag> tag(QualifiedTag tag, std::string known_manifest = {});
   /// What the upstream has under a tag that hides it.
   net::Task<Tag> upstream_tag(QualifiedTag tag);
   /// Linearizable, or, where a node finds no quorum, what its replica has; that it has none only where no other node

@@ -31,23 +31,14 @@ std::string TagLookup::known_manifest(const QualifiedTag& tag, Want want) const 
 
 net::Task<TagLookup::Found> TagLookup::find(QualifiedTag tag, Want want) {
   const auto remembered = memory_.find(tag);
-  if (remembered && remembered->traits.is_immutable) co_return co_await find_immutable(std::move(tag), want);
-  if (!without_quorum_) co_return co_await find_strict(std::move(tag), want);
+  const bool is_immutable = remembered && remembered->traits.is_immutable;
+  if (!without_quorum_ && !is_immutable) co_return co_await find_strict(std::move(tag), want);
   auto said = co_await cluster_.tag_without_quorum(tag, known_manifest(tag, want), remembered.has_value());
   if (said ? said->is_linearizable() : said.error().code != Code::kUnavailable)
     co_return confirmed(tag, std::move(said));
   auto found = best(tag, said);
-  if (found || !said) co_return found;
-  co_return co_await find_strict(std::move(tag), want);
-}
-
-net::Task<TagLookup::Found> TagLookup::find_immutable(QualifiedTag tag, Want want) {
-  auto said = co_await cluster_.promptly(cluster_.tag(tag, known_manifest(tag, want), NodeRequest::Kind::kQuick));
-  if (said || said.error().code != Code::kUnavailable) co_return confirmed(tag, std::move(said));
-  if (!said.error().is_refusal() && !refreshing_.exchange(true)) scope_.spawn("agent.refresh_tag", refresh(tag));
-  // Another lookup may have learned meanwhile that its protection has ended.
-  if (const auto remembered = memory_.find(tag); remembered && remembered->traits.is_immutable)
-    co_return best(tag, said);
+  // A replica, or another lookup, may know that its protection has ended.
+  if (found ? without_quorum_ || found->traits.is_immutable : !said) co_return found;
   co_return co_await find_strict(std::move(tag), want);
 }
 
@@ -80,14 +71,6 @@ std::string TagLookup::problem() const {
   return denied ? fmt::format("this agent may no longer pull {} ({}). Check its permissions", denied->first,
                               denied->second)
                 : "";
-}
-
-/// Nodes that are always slower than the fallback must still be able to end a tag's protection.
-net::Task<void> TagLookup::refresh(QualifiedTag tag) {
-  const auto found = co_await find_strict(tag);
-  if (!found) log::debug("agent.tag_not_refreshed", "tag={} error={}", tag.str(), found.error().to_string());
-  refreshing_ = false;
-  co_return Result<>{};
 }
 
 net::Task<TagLookup::Found> TagLookup::find_stale(QualifiedTag tag) {

@@ -2,11 +2,10 @@
 // What a tag points to, as this agent can say it. The cluster decides, and what it confirmed is remembered
 // (tag_memory.h).
 //
-// A remembered tag that is immutable is served if the cluster does not answer within a second. Strictly (`agent.tags:
-// strict`), nothing else is. `stale_without_quorum` falls back to a node's replica or the remembered value, whichever
-// was confirmed later, but only after a node has waited out an election, or all are silent. Without either value, it
-// continues as a strict lookup, so it never fails where that succeeds. A tag that the cluster says is gone is
-// forgotten.
+// `stale_without_quorum` falls back to a node's replica or the remembered value, whichever was confirmed later, but
+// only after a node has waited out an election, or all are silent. Without either value, it continues as a strict
+// lookup, so it never fails where that succeeds. `strict` does so only for a remembered tag that is immutable, and no
+// sooner: its protection may have been lifted. A tag that the cluster says is gone is forgotten.
 //
 // Threads: any loop.
 
@@ -58,8 +57,6 @@ class TagLookup {
   std::string known_manifest(const QualifiedTag& tag, Want want) const;
   /// Of a linearizable read, or its failure.
   Result<Found> confirmed(const QualifiedTag& tag, Result<Cluster::Tag> said);
-  net::Task<Found> find_immutable(QualifiedTag tag, Want want);
-  net::Task<void> refresh(QualifiedTag tag);
   /// The tag stood there, or nowhere, so long ago.
   void learn(const QualifiedTag& tag, const Cluster::Tag& said, Duration age = Duration::zero());
   net::Task<void> save();
@@ -73,7 +70,6 @@ class TagLookup {
   metrics::Counter& stale_total_ =
       metrics::counter("kr_agent_stale_tags_total",
                        "Tag lookups that the agent served without confirmation by a quorum, and so possibly stale");
-  std::atomic<bool> refreshing_{false};
   std::atomic<bool> saving_{false};
   std::atomic<MonotonicTime::rep> told_{0};                  // when the log last named a tag that may be old
   TtlCache<std::pair<std::string, std::string>> denied_{2};  // the last such repository, and the error

@@ -191,6 +191,7 @@ net::Task<Digest> BackendImporter::upstream_tag(QualifiedTag name) {
   if (place == nullptr || place->is_written) co_return fail(Code::kNotFound, "{} has no upstream", name.str());
   const auto answer = co_await ask_upstream(*place, name, TagFound());
   if (!answer) co_return as_outage(answer.error().within(place->title()));
+  if (!answer->is_current) co_return fail(Code::kUnavailable, "{} has not confirmed {}", place->title(), name.str());
   co_return answer->digest;
 }
 
@@ -221,18 +222,21 @@ net::Task<UpstreamTags::Answer> BackendImporter::ask_upstream(const backend::Pla
   return upstream_tags_.ask(name.str(), known.row.has_value(), std::move(request));
 }
 
-net::Task<Digest> BackendImporter::ask_upstream_now(const backend::Place& place, QualifiedTag name, TagFound known,
-                                                    std::shared_ptr<Run> run) {
+net::Task<UpstreamTags::Answer> BackendImporter::ask_upstream_now(const backend::Place& place, QualifiedTag name,
+                                                                  TagFound known, std::shared_ptr<Run> run) {
   // Only pulls without a cached value wait long enough to gain from the watch's pings.
   std::optional<StallWatch> watch;
   if (!known.row) watch.emplace(scope_, place, std::move(run));
   backends_.on_upstream_request(name.repository.str());
   const MonotonicTime began = system_clock().monotonic();
-  auto answer = co_await net::with_deadline(kUpstreamLookupMax, place.tag(name.repository, name.tag));
+  const auto link =
+      co_await net::with_deadline(kUpstreamLookupMax, place.read_link(place.layout.tag(name.repository, name.tag)));
+  const Result<Digest> answer = link ? Result<Digest>(link->digest) : Result<Digest>(std::unexpected(link.error()));
   if (system_clock().monotonic() - began >= UpstreamTags::kLateAfter &&
       (answer || answer.error().code == Code::kNotFound))
     scope_.spawn("blobs.late_tag", take_late_answer(place, name, known, answer));
-  co_return answer;
+  if (!link) co_return std::unexpected(link.error());
+  co_return UpstreamTags::Answer{link->digest, link->is_confirmed};
 }
 
 net::Task<> BackendImporter::take_late_answer(const backend::Place& place, QualifiedTag name, TagFound known,
@@ -248,7 +252,8 @@ net::Task<TagFound> BackendImporter::take_answer(const backend::Place& place, Qu
   const bool is_deleted = is_absent && !answer.error().is_refusal();
   if (is_deleted && known.row) {
     KR_CO_TRY(const bool stays, co_await outlives_upstream(place, name));
-    if (stays) co_return known;
+    // An adopted tag came from a writable backend that has since been removed. The upstream never had it.
+    if (stays || !known.row->provenance.is_cached()) co_return known;
     co_return co_await move_cached(place, name, known, std::nullopt, intent);
   }
   // A value that was noted without a row gets one, so that its content stays even if the tag then goes.

@@ -86,8 +86,8 @@ class BackendImporter final : public metadata::Importer {
   net::Task<UpstreamTags::Answer> ask_upstream(const backend::Place& place, QualifiedTag name,
                                                metadata::TagFound known);
   /// Also takes a late answer, for which nobody may be waiting.
-  net::Task<Digest> ask_upstream_now(const backend::Place& place, QualifiedTag name, metadata::TagFound known,
-                                     std::shared_ptr<Run> run);
+  net::Task<UpstreamTags::Answer> ask_upstream_now(const backend::Place& place, QualifiedTag name,
+                                                   metadata::TagFound known, std::shared_ptr<Run> run);
   net::Task<> take_late_answer(const backend::Place& place, QualifiedTag name, metadata::TagFound known,
                                Result<Digest> answer);
   /// Brings the catalog in line with the upstream's answer, and returns what to serve.

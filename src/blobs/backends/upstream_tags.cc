@@ -7,7 +7,7 @@ namespace kraken::blobs {
 struct UpstreamTags::Round : Run {
   MonotonicTime begins{};  // its request is sent no earlier
   // Read once it has ended.
-  Digest digest;
+  Answer answer;
   bool was_late = false;
 };
 
@@ -30,13 +30,13 @@ net::Task<> UpstreamTags::send(std::string name, Request request, std::shared_pt
   if (const Duration wait = round->begins - system_clock().monotonic(); wait > Duration::zero())
     KR_CO_CHECK(co_await net::sleep_for(wait));
   const MonotonicTime began = system_clock().monotonic();
-  const auto digest = co_await request(round);
+  const auto answer = co_await request(round);
   const MonotonicTime ended = system_clock().monotonic();
   const MonotonicTime next = std::min(ended, began + kConnecting) + kInterval;
   const WallTime wall = system_clock().wall();
   turns_.add(std::move(name), next, wall + (next - ended), wall);
   round->was_late = ended - round->begins >= kLateAfter;
-  KR_CO_TRY(round->digest, digest);
+  KR_CO_TRY(round->answer, answer);
   co_return Result<>();
 }
 
@@ -56,7 +56,7 @@ net::Task<UpstreamTags::Answer> UpstreamTags::ask(std::string name, bool is_cach
     const bool is_current = round->begins >= arrived;
     if (!is_current && (is_cached || !round->was_late)) continue;
     KR_CO_CHECK(round->result);
-    co_return Answer{round->digest, is_current};
+    co_return Answer{round->answer.digest, is_current && round->answer.is_current};
   }
 }
 

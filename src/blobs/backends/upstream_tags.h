@@ -22,11 +22,11 @@ class UpstreamTags {
   /// The others wait this long.
   static constexpr Duration kFirstPatience = std::chrono::milliseconds(2800);
 
-  using Request = std::function<net::Task<Digest>(std::shared_ptr<Run>)>;
   struct Answer {
     Digest digest;
-    bool is_current = true;  // false: its request was late, and began before the caller arrived
+    bool is_current = true;  // false: the upstream says so, or its request was late and began before the caller arrived
   };
+  using Request = std::function<net::Task<Answer>(std::shared_ptr<Run>)>;
 
   explicit UpstreamTags(net::Scope& scope) : scope_(scope) {}
 

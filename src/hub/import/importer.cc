@@ -43,8 +43,10 @@ net::Task<Digest> Importer::resolve(backend::HubClient& hub, QualifiedTag name) 
   KR_CO_TRY(const auto stored, co_await imported({name.repository, commit}));
   if (stored) co_return *stored;
   if (!names_commit(name.tag)) remember(importing_, name.str(), true, kImportTimeout);
-  const auto manifest = co_await import_commit(hub, {name.repository, commit}, revision);
+  auto manifest = co_await import_commit(hub, {name.repository, commit}, revision);
   remember(importing_, name.str(), false, Duration::zero());
+  // The hub has the revision, so a missing file proves no deletion (Place::tag).
+  if (!manifest && manifest.error().code == Code::kNotFound) manifest.error().refused = Refused::kPaused;
   // The hub's clients must not stay on the last commit that was small enough.
   const auto listing = tag_of_part({name.tag, Part::kListing});
   if (!manifest && manifest.error().code == Code::kTooLarge && part.name.empty() && listing)

@@ -125,10 +125,11 @@ net::Task<http::ClientResponse> HubClient::accept(http::ClientResponse response,
 net::Task<std::optional<HubRevision>> HubClient::find(std::string id, std::string revision) {
   KR_CO_TRY(auto response, co_await get(api_path(id) + "/revision/" + http::path_escape(revision)));
   if (response.headers.first("X-Error-Code") == "RevisionNotFound") co_return std::nullopt;
-  const bool is_denied = response.status == 401 || response.status == 403;
+  const bool is_page = response.status == 404 && !response.headers.has("X-Error-Code");
+  const bool is_unproven = response.status == 401 || response.status == 403 || is_page;
   auto granted = co_await accept(std::move(response), id);
   // As Place::tag describes it.
-  if (is_denied && granted.error().code == Code::kNotFound) granted.error().refused = Refused::kPaused;
+  if (is_unproven && granted.error().code == Code::kNotFound) granted.error().refused = Refused::kPaused;
   KR_CO_TRY(response, std::move(granted));
   KR_CO_TRY(const auto info, co_await read_hub_json(response, files_));
   if (const std::string current = text_at(info, "id"); !current.empty())

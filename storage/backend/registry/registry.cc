@@ -58,7 +58,7 @@ net::Task<http::ClientResponse> Registry::get(http::Method method, std::string k
   request.target = "/v2/" + (key.empty() ? key : options.prefix + key);
   request.headers = std::move(headers);
   request.timeout = options.timeout;
-  if (options.secrets && !key.empty()) co_return co_await get_with_secrets(std::move(request), repository);
+  if (options.secrets && !key.empty()) co_return co_await get_with_secrets(std::move(request), repository, if_hidden);
   auto response = co_await client_.send(std::move(request), repository);
   const bool is_private = !response && response.error().code == Code::kDenied && response.error().is_refusal();
   if (!key.empty() && (response ? hides_repository(*response) : is_private && options.is_mirror))
@@ -66,10 +66,22 @@ net::Task<http::ClientResponse> Registry::get(http::Method method, std::string k
         Code::kNotFound,
         fmt::format("{} has no repository {}, or denies access to it", options.address.host, repository), if_hidden});
   if (!response) co_return std::unexpected(std::move(response).error());
-  co_return co_await accepted(*std::move(response), options.address.host);
+  co_return co_await accept(*std::move(response), if_hidden);
 }
 
-net::Task<http::ClientResponse> Registry::get_with_secrets(http::ClientRequest request, std::string repository) {
+net::Task<http::ClientResponse> Registry::accept(http::ClientResponse response, Refused if_hidden) {
+  const bool is_page = response.status == 404 && response.headers.first("Content-Type").starts_with("text/") &&
+                       !response.headers.has("Docker-Distribution-Api-Version");
+  auto result = co_await accepted(std::move(response), client_.options().address.host);
+  if (!is_page || if_hidden == Refused::kNothing) co_return result;
+  // A proxy that has lost its route to the registry has no /v2/ either.
+  const auto greeting = co_await client_.greet();
+  if (!greeting || greeting->status >= 404) result.error().refused = if_hidden;
+  co_return result;
+}
+
+net::Task<http::ClientResponse> Registry::get_with_secrets(http::ClientRequest request, std::string repository,
+                                                           Refused if_hidden) {
   LentSecrets& lent = *client_.options().secrets;
   const std::string name = client_.full_name(repository);
   std::set<std::string> tried;
@@ -83,7 +95,7 @@ net::Task<http::ClientResponse> Registry::get_with_secrets(http::ClientRequest r
     for (const std::string& secret : secrets) {
       if (!tried.insert(secret).second) continue;
       auto response = co_await (secret.empty() ? client_.send(request, repository) : client_.send_as(request, secret));
-      if (response) response = co_await accepted(*std::move(response), client_.options().address.host);
+      if (response) response = co_await accept(*std::move(response), if_hidden);
       if (response && borrows) lent.lend(name, secret);
       if (response || (response.error().code != Code::kDenied && response.error().code != Code::kOverloaded))
         co_return response;
@@ -112,18 +124,20 @@ net::Task<void> Registry::check_login() {
   co_return Result<>();
 }
 
-net::Task<Digest> Registry::tag(std::string key) {
+net::Task<std::string> Registry::tag(std::string key) {
   http::Headers headers = accepting_manifests();
   headers.add(std::string(kPullHeader), "1");
   // Of the refusals, this one begins no pause: the repository may be created at any moment.
   auto asked = co_await get(http::Method::kHead, key, std::move(headers), Refused::kPaused);
   if (!asked) co_return std::unexpected(std::move(asked).error());
-  if (auto digest = Digest::parse(asked->headers.first("Docker-Content-Digest")); digest) co_return digest;
+  const bool is_stale = asked->headers.has("Kraken-Stale");
+  if (const auto digest = Digest::parse(asked->headers.first("Docker-Content-Digest")); digest)
+    co_return digest->str() + std::string(is_stale ? kUnconfirmed : std::string_view());
   KR_CO_TRY(auto whole, co_await get(http::Method::kGet, key, accepting_manifests(), Refused::kPaused));
   KR_CO_TRY(const std::string body, co_await whole.read_all(kManifestBytesMax));
   if (!Manifest::parse(body, whole.headers.first("Content-Type")))
     co_return fail(Code::kProtocol, "{} returned an invalid manifest", client_.options().address.host);
-  co_return Digest::of(body);
+  co_return Digest::of(body).str();
 }
 
 net::Task<Object> Registry::stat(std::string key) {
@@ -134,8 +148,8 @@ net::Task<Object> Registry::stat(std::string key) {
 
 net::Task<std::unique_ptr<Download>> Registry::open(std::string key, std::uint64_t offset) {
   if (const auto at = key.rfind(kManifests); at != std::string::npos) {
-    KR_CO_TRY(const Digest digest, co_await tag(std::move(key)));
-    co_return std::make_unique<TextDownload>(digest.str());
+    KR_CO_TRY(std::string digest, co_await tag(std::move(key)));
+    co_return std::make_unique<TextDownload>(std::move(digest));
   }
   http::Headers range;
   if (offset > 0) range.set("Range", fmt::format("bytes={}-", offset));

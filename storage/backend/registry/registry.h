@@ -15,6 +15,9 @@ namespace kraken::backend {
 class Registry final : public Backend {
  public:
   using Options = RegistryClient::Options;
+  /// Follows the digest of a tag that another Kraken cluster has served with a warning.
+  static constexpr std::string_view kUnconfirmed = " unconfirmed";
+
   /// `client` and `files` outlive it.
   Registry(http::Client& client, net::FilePool& files, Options options) : client_(client, files, std::move(options)) {}
 
@@ -41,12 +44,15 @@ class Registry final : public Backend {
     int pages = 0;
   };
 
-  /// A 2xx response. `if_hidden` marks the kNotFound for a repository that may exist, but is denied.
+  /// A 2xx response. `if_hidden` marks the kNotFound for something that may exist: it is denied, or no registry
+  /// has answered.
   net::Task<http::ClientResponse> get(http::Method method, std::string key, http::Headers headers,
                                       Refused if_hidden = Refused::kNothing);
   /// The same, with each lent secret in turn, and last with its own account.
-  net::Task<http::ClientResponse> get_with_secrets(http::ClientRequest request, std::string repository);
-  net::Task<Digest> tag(std::string key);
+  net::Task<http::ClientResponse> get_with_secrets(http::ClientRequest request, std::string repository,
+                                                   Refused if_hidden);
+  net::Task<http::ClientResponse> accept(http::ClientResponse response, Refused if_hidden);
+  net::Task<std::string> tag(std::string key);
   net::Task<std::vector<std::string>> tags(std::string prefix, std::string after, std::size_t limit);
   net::Task<void> complete(TagList& list);
   net::Task<std::vector<std::string>> referrers(std::string key);

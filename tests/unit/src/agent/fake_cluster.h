@@ -98,6 +98,7 @@ struct FakeCluster {
   }
 
   std::atomic<bool> no_quorum{false};
+  std::atomic<bool> is_replica_asked_first{false};  // only strict reads find a quorum
   std::atomic<bool> is_protected{false};    // every tag
   std::atomic<bool> is_unconfirmed{false};  // by its upstream
   std::string enclosed;                      // with every tag; guarded by `mutex`
@@ -112,7 +113,7 @@ struct FakeCluster {
       if (!found.empty() && !enclosed.empty()) found += "\n" + enclosed;
     }
     const bool without = exchange.request().headers.first("Kraken-Tags") == "stale_without_quorum";
-    const bool stale = exchange.request().query("stale") == "true" || (no_quorum && without);
+    const bool stale = exchange.request().query("stale") == "true" || ((no_quorum || is_replica_asked_first) && without);
     if (no_quorum && !stale) co_return co_await exchange.reply(503);
     http::Headers headers;
     if (stale) headers = {{"Kraken-Stale", "age=12.500, index=7"}, {"Warning", "110 kraken \"stale\""}};

@@ -155,7 +155,7 @@ TEST(TagLookup, ANodeThatWaitsForAnElectionIsNotOvertakenByMemory) {
   EXPECT_EQ(agent.registry(kGet, kPath).body, moved);
 }
 
-TEST(TagLookup, SlowNodesStillEndTheProtectionOfATag) {
+TEST(TagLookup, ATagThatWasProtectedWaitsForSlowNodesToo) {
   FakeCluster cluster;
   cluster.tag("library/app:v1", cluster.put(kManifest));
   cluster.is_protected = true;
@@ -165,17 +165,29 @@ TEST(TagLookup, SlowNodesStillEndTheProtectionOfATag) {
   const std::string moved = std::string(kManifest) + "\n";
   cluster.tag("library/app:v1", cluster.put(moved));
   cluster.latency = 1200ms;
-  EXPECT_TRUE(eventually([&] { return agent.registry(kGet, kPath).body == moved; }));
+  EXPECT_EQ(agent.registry(kGet, kPath).body, moved);
+}
+
+TEST(TagLookup, StrictlyAReplicaCountsOnlyForAnImmutableTag) {
+  FakeCluster cluster;
+  cluster.tag("library/app:v1", cluster.put(kManifest));
+  cluster.tag("library/app:v2", cluster.put(kManifest));
+  TestAgent agent(cluster.hosts());
+  EXPECT_EQ(agent.registry(kGet, "/v2/library/app/manifests/v2").status, 200);
+  cluster.is_protected = true;
+  EXPECT_EQ(agent.registry(kGet, kPath).status, 200);
+  cluster.no_quorum = true;
+  EXPECT_EQ(agent.registry(kGet, kPath).body, kManifest);
+  EXPECT_EQ(agent.registry(kGet, "/v2/library/app/manifests/v2").status, 503);
 }
 
 TEST(TagLookup, ARememberedTagWhoseManifestIsGoneIsLookedUpStrictly) {
   FakeCluster cluster;
   cluster.tag("library/app:v1", Digest::of("deleted"));
-  cluster.is_protected = true;
   Lenient agent(cluster);
   EXPECT_EQ(agent.api(kGet, "/tags/library%2Fapp:v1").status, 200);
   cluster.tag("library/app:v1", cluster.put(kManifest));
-  cluster.latency = 1200ms;
+  cluster.is_replica_asked_first = true;
   EXPECT_EQ(agent.registry(kGet, kPath).body, kManifest);
 }
 

@@ -38,11 +38,12 @@ class UpstreamTagsTest : public ::testing::Test {
   }
 
   /// Answers with the value at its start.
-  net::Task<Digest> head() {
+  net::Task<UpstreamTags::Answer> head() {
     requests_.push_back(clock_.elapsed());
     const Result<Digest> value = value_;
     KR_CO_CHECK(co_await net::sleep_for(latency_));
-    co_return value;
+    KR_CO_CHECK(value);
+    co_return UpstreamTags::Answer{*value, true};
   }
 
   void TearDown() override { EXPECT_TRUE(clock_.run(loops_.at(0).executor(), scope_.stop())); }

@@ -137,6 +137,24 @@ TEST_F(RegistryTest, APasswordGoesToTheRegistrysOwnTokenServerAlone) {
   EXPECT_EQ(refused.error().detail.find("pa55w0rd"), std::string::npos);
 }
 
+TEST_F(RegistryTest, APageOfAProxyProvesNoDeletion) {
+  for (const int greeting : {200, 404}) {
+    http::Router router;
+    const http::Headers page{{"Content-Type", "text/html"}};
+    router.add(http::Method::kGet, "/v2/",
+               [=](http::Exchange& exchange) { return exchange.reply(greeting, page, ""); });
+    router.add(http::Method::kHead, "/v2/<name...>/manifests/<reference>",
+               [=](http::Exchange& exchange) { return exchange.reply(404, page, ""); });
+    if (registry_server_) registry_server_->stop(std::chrono::milliseconds(10));
+    registry_server_ = serve(std::move(router));
+    port_ = registry_server_->port();
+    auto upstream = registry();
+    const Error error = run(upstream.read_small("a/manifests/v1", 100)).error();
+    EXPECT_EQ(error.code, Code::kNotFound);
+    EXPECT_EQ(error.is_refusal(), greeting == 404);
+  }
+}
+
 TEST_F(RegistryTest, NothingIsWrittenThere) {
   auto upstream = registry();
   EXPECT_EQ(run(upstream.put("a", "b")).error().code, Code::kUnsupported);
