@@ -364,7 +364,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(node.host, text("Address or host name that the node's ports bind, in addition to loopback. With 127.0.0.1, or a name that resolves only to loopback, the node also binds the local address that routes to the other nodes.", "the host has several networks; 0.0.0.0 binds every interface"));
   KR_OPTION(node.label, text("This node's label in `hashstate`. If empty, the entry that matches `node.host`, the host name or a local address."));
   KR_OPTION(node.zone, text("Name of this node's network [zone](../guides/agents.md#zones). Agents in the same zone prefer this node.", "the nodes run in several availability zones"));
-  KR_OPTION(node.tags, choice({"strict", "stale_without_quorum"}, "How tag pulls, tag lists and the catalog behave without a quorum. `strict` returns 503. `stale_without_quorum` responds within a second from the local replica, with its age in a Warning header.", "availability matters more than the newest tag"));
+  KR_OPTION(node.tags, choice({"strict", "stale_without_quorum"}, "How tag pulls, tag lists and the catalog behave without a quorum. `strict` returns 503. `stale_without_quorum` waits out an election, then responds from the local replica, with its age in a Warning header.", "availability matters more than the newest tag"));
   KR_OPTION(hashstate, reloads({Kind::kHashstate, "Cluster membership, as a map of host to `{label, weight}`. The label is the node's permanent name; "
                                           "the weight sets its share of blob storage. Must match on all nodes.", "a node is added, replaced or gets another disk"}));
   KR_OPTION(cluster.hosts, list("Nodes through which clients find the cluster. Not needed on a node that has `hashstate`."));
@@ -496,7 +496,7 @@ std::vector<Option<AgentConfig>> make_agent_options() {
   KR_OPTION(agent.peer_port, port("Port for the peer-to-peer protocol."));
   KR_OPTION(agent.server_port, port("Port for the agent API, health checks and metrics."));
   KR_OPTION(agent.tags, choice({"strict", "stale_without_quorum"}, "How tag pulls behave when the cluster cannot serve a linearizable read. "
-                                                                   "`strict` returns 503. `stale_without_quorum` responds within a second "
+                                                                   "`strict` returns 503, except for protected tags. `stale_without_quorum` waits out an election, then responds "
                                                                    "from a node's replica or the agent's cache, with the age in a Warning header.", "availability matters more than the newest tag"));
   KR_OPTION(agent.access, choice({"host", "repository", "user"}, "[Access control](../guides/authorization.md#agents) for root, `agent.local_users` and clients in `agent.trusted_networks`. With `host`, they pull with the agent's permissions. `repository` also never serves a blob under a repository name that no node has confirmed. With `user`, they need credentials like all other clients.", "tenants share the host"));
   KR_OPTION(agent.trusted_networks, list("Addresses or CIDR networks whose clients act as the agent, without TLS or credentials. Accounts of this host count only if an entry is their address or a loopback network.", "the agent runs in a container with published ports"));

@@ -31,8 +31,7 @@ def check_fault(cluster, fault, tag, manifest, layer):
     assert seen.pull_blob("library/app", digest_of(layer)) == layer, fault
     again, took = timed_pull(seen, tag)
     assert again.body == answer.body and took < 4 * SLACK, (fault, took)
-    is_confirmed = fault in ("slow", "cut", "other_bytes")  # these spare a HEAD, unless it is still paused
-    assert is_confirmed or again.headers["Warning"], fault
+    assert ("Warning" in again.headers) == (fault not in ("slow", "cut", "other_bytes")), fault  # these spare a HEAD
     answer, took = timed_pull(unseen, "unseen-" + fault)
     assert answer.status == 503, (fault, answer)
     assert took < PATIENCE, (fault, took)
@@ -59,6 +58,9 @@ def test_what_was_pulled_once_is_served_whatever_the_upstream_does(kraken):
         for fault in FAILURES:
             upstream.fault = fault
             check_fault(cluster, fault, fault, manifests[fault], layer)
+            upstream.fault = None
+            for node in cluster.nodes:
+                wait_for(lambda node=node: "Warning" not in node.pull_manifest("library/app", "gone").headers, 30, "no pause hides the next fault")
         upstream.close()
         check_fault(cluster, "gone", "gone", manifests["gone"], layer)
         assert cluster.nodes[0].is_ready(), "an upstream is no reason to be out of service"

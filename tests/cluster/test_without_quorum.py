@@ -81,6 +81,7 @@ def one_paused_node_brings_no_replaced_image_back(cluster, agent):
     cluster.wait_ready(cluster.nodes)
     for name in names:
         assert node.registry("DELETE", f"/v2/{name}/manifests/stable").status == 202
+        wait_for(lambda name=name: node.pull_manifest(name, "stable?stale=true").status != 200, 30, "the replica that will be left has the deletion")
 
 
 def one_of_three_answers(node, agent, image):
