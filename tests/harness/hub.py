@@ -65,6 +65,7 @@ class Hub:
         self.cut: set[str] = set()  # paths whose next download breaks halfway
         self.held: dict[str, threading.Event] = {}  # paths whose second half waits
         self.is_down = False
+        self.revision_headers: dict[str, dict[str, str]] = {}  # by ID
         self.urls_expire = True  # after one use
         self.page_size = 3
         self.response_bytes_max = 1 << 40
@@ -134,7 +135,8 @@ class Hub:
         if commit is None:
             return 404, {"X-Error-Code": "RevisionNotFound"}, b""
         if verb == "revision":
-            return 200, {}, json.dumps({"id": name.removeprefix("datasets/"), "sha": commit, "pipeline_tag": "fill-mask", "likes": 7}).encode()
+            info = {"id": name.removeprefix("datasets/"), "sha": commit, "pipeline_tag": "fill-mask", "likes": 7}
+            return 200, self.revision_headers.get(name, {}), json.dumps(info).encode()
         if verb == "tree":
             first = int(parse_qs(url.query).get("cursor", ["0"])[0])
             end = first + self.page_size

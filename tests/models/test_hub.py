@@ -61,6 +61,9 @@ def test_the_next_download_gets_a_branch_that_has_moved(site: Site) -> None:
             threading.Timer(4, held.set).start()
         answer = site.agents[0].registry("GET", "/hf/acme/moving/resolve/main/moving.json")
         assert (answer.body, answer.headers["X-Repo-Commit"], answer.headers["Warning"]) == (version, commit, None)
+    site.hub.revision_headers["acme/moving"] = {"Kraken-Stale": "age=unknown, index=0"}  # another cache, whose own hub is down
+    answer = site.agents[0].registry("GET", "/hf/acme/moving/resolve/main/moving.json")
+    assert answer.body == b"new" and answer.headers["Warning"]
 
 
 def test_a_dropped_model_is_imported_again(site: Site) -> None:

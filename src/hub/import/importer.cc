@@ -39,6 +39,10 @@ net::Task<Digest> Importer::resolve(backend::HubClient& hub, QualifiedTag name) 
   }
   if (is_file) co_return fail(Code::kNotFound, "{} is not the name of a revision", name.tag.str());
   KR_CO_TRY(const auto revision, co_await find_revision(hub, {name.repository, part.revision}));
+  if (!revision.is_confirmed && !names_commit(name.tag)) {
+    KR_CO_TRY(const auto cached, co_await deps_.metadata.get_tag(name.repository, name.tag));
+    if (cached.row) co_return fail(Code::kUnavailable, "the hub has not confirmed {}", name.str());
+  }
   KR_CO_TRY(const TagName commit, tag_of_part({tag_of(revision.commit).value(), part.name}));
   KR_CO_TRY(const auto stored, co_await imported({name.repository, commit}));
   if (stored) co_return *stored;

@@ -134,7 +134,7 @@ net::Task<std::optional<HubRevision>> HubClient::find(std::string id, std::strin
   KR_CO_TRY(const auto info, co_await read_hub_json(response, files_));
   if (const std::string current = text_at(info, "id"); !current.empty())
     id = std::string(id.starts_with(kDatasets) ? kDatasets : "") + current;
-  co_return HubRevision{std::move(id), text_at(info, "sha")};
+  co_return HubRevision{std::move(id), text_at(info, "sha"), !response.headers.has("Kraken-Stale")};
 }
 
 net::Task<std::string> HubClient::describe(HubRevision revision) {

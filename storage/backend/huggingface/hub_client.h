@@ -13,6 +13,7 @@ namespace kraken::backend {
 struct HubRevision {
   std::string id;  // "owner/name", "name", or either after "datasets/"
   std::string commit;
+  bool is_confirmed = true;  // false: the hub is another Kraken cluster, which warns that this may be old
 };
 
 struct HubFile {
