@@ -30,14 +30,10 @@ bool is_from_other_site(const Operation& operation, const BrowserPolicy& policy)
            policy.is_page(operation.route));
 }
 
-/// Agents reach nodes by any name that their configuration has. A page can add their header, but cannot make its
-/// browser omit Accept-Encoding.
-bool is_from_agent(const Headers& headers) { return headers.has(kTimeoutHeader) && !headers.has("Accept-Encoding"); }
-
 /// A page whose name resolves to this host counts as the same origin (DNS rebinding). Only its name gives it away.
 bool needs_own_name(const Operation& operation, const BrowserPolicy& policy) {
-  return operation.route.need != Need::nothing() && !operation.way.is_certified && !is_from_agent(operation.headers) &&
-         policy.goes_by_address(operation) && !policy.trusted_proxies.has({}, operation.way.peer);
+  return operation.route.need != Need::nothing() && !operation.way.is_certified && policy.goes_by_address(operation) &&
+         !policy.trusted_proxies.has({}, operation.way.peer);
 }
 
 net::Task<Refusal> refuse_browser(Result<> checked) {

@@ -15,7 +15,7 @@
   done
   config=/etc/kraken/agent.yaml
   header="# Written by Kraken's install script, which keeps your changes."
-  stale_header="# Written by Kraken's install script." # of a file into which the script put `tags: stale_without_quorum`
+  stale_header="# Written by Kraken's install script." # of a file into which the script put defaults that are unsafe
   ports=("${AGENT_REGISTRY_PORT:-16000}" "${AGENT_PEER_PORT:-16001}" "${AGENT_SERVER_PORT:-16002}")
   token=${KRAKEN_TOKEN:-} secret=${AUTH_SECRET:-} dry_run='' uninstall='' runtime=yes restart='' steps=0
   [ "${CONFIGURE_RUNTIMES:-}" != false ] || runtime=''
@@ -99,9 +99,9 @@
     as_root install -m 644 "$work/agent.yaml" "$config"
   }
 
-  drop_stale_tags() {
+  drop_former_defaults() {
     as_root rm -f /etc/kraken/.agent.started
-    as_root sed -i -e '/^  tags: stale_without_quorum$/d' -e "s/^$stale_header\$/$header/" "$config"
+    as_root sed -i -e '/^  tags: stale_without_quorum$/d' -e '/^p2p: {encryption: off}$/d' -e "s/^$stale_header\$/$header/" "$config"
   }
 
   start_agent() {
@@ -167,7 +167,7 @@ END
   if [ ! -e "$config" ]; then
     step "write $config" write_config
   elif as_root grep -qxF "$stale_header" "$config"; then
-    step "remove the former default of agent.tags from $config" drop_stale_tags
+    step "remove the former defaults of agent.tags and p2p.encryption from $config" drop_former_defaults
   else
     step "keep $config; delete it to have it written again" true
   fi

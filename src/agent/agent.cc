@@ -341,12 +341,9 @@ class Running final : public Agent {
 
   /// What the outcome of a heartbeat says about access. Blocks.
   Result<> learn_access(const Result<std::string>& told) {
-    if (!told && (told.error().code == Code::kDenied || told.error().code == Code::kInvalidArgument)) return terms_.note_refusal();
-    // Uber Kraken's trackers have neither this route nor authentication.
-    if (!told && (told.error().code != Code::kNotFound || peer_access_.has_rights())) return {};
-    const std::string response = told.value_or("{}");
-    const auto terms = terms_.learn(response);
-    KR_CHECK(peer_access_.learn(response));
+    if (!told) return terms_.note_failure(told.error().code);
+    const auto terms = terms_.learn(*told);
+    KR_CHECK(peer_access_.learn(*told));
     return terms;
   }
 

@@ -11,8 +11,6 @@
 #include <array>
 #include <cstring>
 #include <fstream>
-#include <sstream>
-#include <string>
 #include <tuple>
 
 #include "src/base/file.h"
@@ -62,19 +60,7 @@ Result<Response> ask_kernel(int protocol, std::uint16_t type, const Request& req
   return received.body;
 }
 
-struct SocketEntry {
-  unsigned state = 0;
-  std::uint32_t uid = 0;
-  std::uint64_t inode = 0;
-
-  /// A socket that its process has closed has no inode, and may report root. For one that is gone, sock_diag reports a
-  /// listener on its port.
-  bool has_owner() const {
-    return inode != 0 && (state == TCP_ESTABLISHED || state == TCP_FIN_WAIT1 || state == TCP_FIN_WAIT2);
-  }
-};
-
-std::optional<SocketEntry> entry_by_sock_diag(const SocketEnd& client, const SocketEnd& server) {
+std::optional<std::uint32_t> socket_owner(const SocketEnd& client, const SocketEnd& server) {
   constexpr std::uint32_t kLoopbackInterface = 1;  // also finds sockets that are bound to no interface
   inet_diag_req_v2 request{};
   request.sdiag_family = client.family;
@@ -86,34 +72,12 @@ std::optional<SocketEntry> entry_by_sock_diag(const SocketEnd& client, const Soc
   request.id.idiag_if = kLoopbackInterface;
   request.id.idiag_cookie[0] = request.id.idiag_cookie[1] = INET_DIAG_NOCOOKIE;
   const auto found = ask_kernel<inet_diag_msg>(NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, request, sizeof request);
-  if (!found) return std::nullopt;
-  return SocketEntry{.state = found->idiag_state, .uid = found->idiag_uid, .inode = found->idiag_inode};
-}
-
-/// For kernels and sandboxes without sock_diag. It reads all of the host's connections.
-std::optional<SocketEntry> entry_in_proc(const SocketEnd& client, const SocketEnd& server) {
-  for (const bool is_v6_table : {false, true}) {
-    const auto text_of = [is_v6_table](const SocketEnd& end) {
-      const auto& words = end.address;
-      if (end.family == AF_INET6)
-        return fmt::format("{:08X}{:08X}{:08X}{:08X}:{:04X}", words[0], words[1], words[2], words[3], end.port);
-      if (is_v6_table) return fmt::format("{:016}{:08X}{:08X}:{:04X}", 0, htonl(0xFFFF), words[0], end.port);
-      return fmt::format("{:08X}:{:04X}", words[0], end.port);
-    };
-    const std::string ends = fmt::format(" {} {} ", text_of(client), text_of(server));
-    std::ifstream table(is_v6_table ? "/proc/net/tcp6" : "/proc/net/tcp");
-    for (std::string line; std::getline(table, line);) {
-      const std::size_t at = line.find(ends);
-      if (at == std::string::npos) continue;
-      SocketEntry entry;
-      std::string skipped;  // queues, timer, retransmits; timeout
-      std::istringstream fields(line.substr(at + ends.size()));
-      if (fields >> std::hex >> entry.state >> std::dec >> skipped >> skipped >> skipped >> entry.uid >> skipped >>
-          entry.inode)
-        return entry;
-    }
-  }
-  return std::nullopt;
+  // A socket that its process has closed has no inode, and may report root. For one that is gone, sock_diag reports a
+  // listener on its port.
+  if (!found || found->idiag_inode == 0) return std::nullopt;
+  const int state = found->idiag_state;
+  if (state != TCP_ESTABLISHED && state != TCP_FIN_WAIT1 && state != TCP_FIN_WAIT2) return std::nullopt;
+  return found->idiag_uid;
 }
 
 /// In a user namespace, the ID that stands for every account without a mapping.
@@ -156,12 +120,11 @@ std::optional<std::uint32_t> peer_account(const Socket& socket) {
   const SocketEnd client = socket_end(socket.remote_endpoint(remote_error));
   const SocketEnd server = socket_end(socket.local_endpoint(local_error));
   if (remote_error || local_error) return std::nullopt;
-  auto entry = entry_by_sock_diag(client, server);
-  if (!entry) entry = entry_in_proc(client, server);
-  // After a reset, the entry may be that of another account's new connection between the same ports.
+  const auto owner = socket_owner(client, server);
+  // After a reset, that may be the owner of a new connection between the same ports.
   std::ignore = socket.remote_endpoint(remote_error);
-  if (remote_error || !entry || !entry->has_owner() || entry->uid == unmapped) return std::nullopt;
-  return entry->uid;
+  if (remote_error || owner == unmapped) return std::nullopt;
+  return owner;
 }
 
 }  // namespace kraken::net

@@ -63,6 +63,10 @@ bool is_console_page(const http::Route& route) {
   return std::ranges::count(std::array{pages.index.path, pages.directory.path, pages.file.path, pages.root.path, pages.swarm.path}, route.path) > 0;
 }
 
+/// Agents reach nodes by any name that their configuration has. A page can add their header, but cannot make its
+/// browser omit Accept-Encoding.
+bool is_from_agent(const http::Headers& headers) { return headers.has(http::kTimeoutHeader) && !headers.has("Accept-Encoding"); }
+
 net::Task<http::Refusal> refuse_other_cluster(http::Operation&) { co_return http::Answer{421, {}, "this node belongs to another cluster\n"}; }
 
 net::Task<http::Refusal> refuse_as_removed(http::Operation&) {
@@ -95,8 +99,8 @@ http::Rules Servers::rules(http::Ports ports) {
                              teams::quota_rule(teams.quotas),
                              teams::push_counter(teams.activity),
                              registry::alias_rule(*registry_aliases_)});
-  const auto has_no_logins = [this](const http::Operation&) { return runtime_.gate == nullptr; };
-  rules.insert(rules.begin(), http::browser_rule({names_, http_limits_.trusted_proxies, has_no_logins, is_console_page}));
+  const auto goes_by_address = [this](const http::Operation& operation) { return !runtime_.gate && !is_from_agent(operation.headers); };
+  rules.insert(rules.begin(), http::browser_rule({names_, http_limits_.trusted_proxies, goes_by_address, is_console_page}));
   return rules;
 }
 

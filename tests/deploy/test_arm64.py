@@ -10,6 +10,13 @@ from tests.harness.pulls import check_pull
 pytestmark = [pytest.mark.long, pytest.mark.alone, pytest.mark.timeout(3600)]
 
 
+class Emulated(Production):
+    """qemu-user lacks sock_diag, so an agent cannot tell root from other accounts."""
+
+    def agent_section(self, agent):
+        return f"{super().agent_section(agent)}  trusted_networks: [127.0.0.0/8]\n"
+
+
 def output(*command):
     return subprocess.check_output(command, text=True).strip()
 
@@ -29,7 +36,7 @@ def test_arm64_and_amd64_hosts_exchange_images(kraken, build, tmp_path):
 
     # Two nodes, so that every commit needs the emulated one. Without a limit, a native node is done before an emulated peer has connected.
     limit = "scheduler: {conn: {bandwidth: {enable: true, ingress_bits_per_sec: 40000000, egress_bits_per_sec: 1000000000}}}\n"
-    with Production(kraken, nodes=2, agents=2, agent_yaml=limit) as cluster:
+    with Emulated(kraken, nodes=2, agents=2, agent_yaml=limit) as cluster:
         for process, installation in ((cluster.nodes[1], "deb"), (cluster.agents[1], "arm64-root")):
             process.prefix = ["qemu-aarch64", "-cpu", "neoverse-n1", "-L", f"{tmp_path}/arm64-root"]
             process.binary = f"{tmp_path}/{installation}/usr/bin/kraken"

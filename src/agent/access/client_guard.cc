@@ -62,7 +62,7 @@ config::HostList naming_this_host(std::vector<std::string> networks) {
 std::string not_trusted(const http::Way& way) {
   if (!way.account)
     return "the agent cannot tell which account owns this connection; use credentials, or run the agent outside a "
-           "user namespace";
+           "user namespace, on a kernel with the module tcp_diag";
   return fmt::format(
       "account {} does not have the agent's permissions; use credentials, run as root, or list it in agent.local_users",
       *way.account);

@@ -45,7 +45,10 @@ Result<> ClusterTerms::learn(std::string_view response) {
   return apply_and_store();
 }
 
-Result<> ClusterTerms::note_refusal() {
+Result<> ClusterTerms::note_failure(Code code) {
+  // Uber Kraken's trackers have neither heartbeats nor authentication. But a wrong port also responds like this.
+  if (code == Code::kNotFound && access_.is_known() && !access_.has_rights()) return learn("{}");
+  if (code != Code::kDenied && code != Code::kInvalidArgument) return {};
   terms_.open = false;
   terms_.refused = true;
   return apply_and_store();

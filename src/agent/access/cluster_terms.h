@@ -1,7 +1,7 @@
 #pragma once
 // The nodes' last word on how an agent faces other hosts: whether the cluster is open, by which names it goes, and
 // whether peers encrypt. It is kept on disk, so that it holds after a restart without nodes.
-// Threads: any; `learn` and `note_refusal` one at a time.
+// Threads: any; `learn` and `note_failure` one at a time.
 
 #include <atomic>
 #include <filesystem>
@@ -22,8 +22,8 @@ class ClusterTerms {
 
   /// Takes the response to a heartbeat. Blocks.
   Result<> learn(std::string_view response);
-  /// The nodes have refused a heartbeat, so their cluster is not open to this agent. Blocks.
-  Result<> note_refusal();
+  /// Takes the error of a heartbeat. After a refusal, the cluster is not open to this agent. Blocks.
+  Result<> note_failure(Code code);
 
   bool is_known() const { return is_known_; }
   bool is_open() const { return is_open_; }

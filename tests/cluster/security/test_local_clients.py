@@ -10,6 +10,7 @@ from tests.harness import Cluster, Process, Production, answers, request, requir
 from tests.harness.access import PASSWORD, basic
 
 LISTED, OTHER = 70001, 70002  # accounts
+LIKE_AN_AGENT = {"Kraken-Timeout-Ms": "10000"}
 PORTS = {"node": (5000, 5003, 14002, 15000, 15002, 15003, 15004), "agent": (16000, 16002)}
 
 
@@ -65,10 +66,17 @@ def test_without_logins_every_port_refuses_a_foreign_name(cluster: Cluster) -> N
     for process in (cluster.nodes[0], cluster.agents[0]):
         for port in PORTS[process.role]:
             page = {"Host": f"page.example:{port}"}
-            for headers in (page, page | basic("anybody")):
+            for headers in (page, page | basic("anybody"), page | LIKE_AN_AGENT | {"Accept-Encoding": "identity"}):
                 answer = request("GET", process.host, port, "/v2/_catalog", headers=headers)
                 assert answer.status == 403 and b"registry.names" in answer.body, (port, answer)
             assert request("GET", process.host, port, "/health", headers=page).status == 200
+
+
+@pytest.mark.shared(profile=Cluster)
+def test_only_nodes_answer_agents_under_any_name(cluster: Cluster) -> None:
+    options = [word for name, value in (LIKE_AN_AGENT | {"Host": "alias.example"}).items() for word in ("--header", f"{name}: {value}")]
+    urls = (f"http://{cluster.nodes[0].host}:15000/v2/", f"http://{cluster.agents[0].host}:16000/v2/")
+    assert [curl(0, url, *options)[0] for url in urls] == [200, 403]
 
 
 @pytest.mark.shared

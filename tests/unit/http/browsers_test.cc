@@ -100,7 +100,7 @@ TEST_F(BrowsersTest, AnAddressCountsOnlyUnderAnOwnName) {
 }
 
 TEST_F(BrowsersTest, OnlyWhatAPageCannotForgeExcusesAForeignName) {
-  const RequestHead page = sent({{"Host", "page.example"}, {"Accept-Encoding", "gzip"}});
+  const RequestHead page = sent({{"Host", "page.example"}});
   for (const char* header : {"Authorization", "X-Forwarded-For", "X-Forwarded-Host", kTimeoutHeader}) {
     RequestHead forged = page;
     forged.headers.set(header, "1");
@@ -113,7 +113,6 @@ TEST_F(BrowsersTest, OnlyWhatAPageCannotForgeExcusesAForeignName) {
   EXPECT_TRUE(admits(probe));
   EXPECT_TRUE(admits(with_certificate));
   EXPECT_TRUE(admits(proxied));
-  EXPECT_TRUE(admits(sent({{"Host", "nodes.example"}, {kTimeoutHeader, "1"}}))) << "an agent";
 }
 
 TEST(QualifiedNames, ComeFromTheHostsOwnLineAndTheSearchDomains) {

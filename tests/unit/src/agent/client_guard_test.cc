@@ -241,7 +241,7 @@ TEST_F(ClientGuardTest, WithoutACertificateOtherHostsAreServedOnlyInAnOpenCluste
   EXPECT_EQ(status(configuring, "127.0.0.1", ""), 200);
   EXPECT_EQ(status(kraken::test::request_to(api::kProbes.agent_health, {}), "192.0.2.1", ""), 200);
   hear(R"({"open":true})");
-  ASSERT_TRUE(terms_.note_refusal());
+  ASSERT_TRUE(terms_.note_failure(Code::kDenied));
   EXPECT_EQ(status(pull, "192.0.2.1", ""), 403);
   EXPECT_EQ(status(configuring, "127.0.0.1", ""), 403);
 }

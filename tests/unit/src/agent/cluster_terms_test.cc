@@ -24,7 +24,7 @@ TEST_F(ClusterTermsTest, BeforeAnyNodeHasSpokenTheClusterIsClosedAndEncrypted) {
   EXPECT_FALSE(restarted().is_known());
   EXPECT_FALSE(restarted().is_open());
   EXPECT_EQ(restarted().encryption("auto"), Mode::kRequired);
-  ASSERT_TRUE(restarted().note_refusal());
+  ASSERT_TRUE(restarted().note_failure(Code::kDenied));
   EXPECT_EQ(restarted().encryption("auto"), Mode::kRequired);
   ASSERT_TRUE(access_.learn("{}"));
   EXPECT_EQ(restarted().encryption("auto"), Mode::kOff) << "it remembers a cluster without authentication";
@@ -55,11 +55,24 @@ TEST_F(ClusterTermsTest, AreWhatTheNodesSaidLastAlsoAfterARestart) {
   }
 }
 
+TEST_F(ClusterTermsTest, ATrackerWithoutHeartbeatsOpensOnlyAnAgentThatCanHaveNothingPrivate) {
+  ASSERT_TRUE(restarted().note_failure(Code::kNotFound));
+  EXPECT_FALSE(restarted().is_known()) << "it is enrolled";
+  ASSERT_TRUE(access_.learn(R"({"p2p":{"access":"on"}})"));
+  ASSERT_TRUE(restarted().note_failure(Code::kNotFound));
+  EXPECT_FALSE(restarted().is_known());
+  ASSERT_TRUE(access_.learn("{}"));
+  ASSERT_TRUE(restarted().note_failure(Code::kUnavailable));
+  EXPECT_FALSE(restarted().is_known());
+  ASSERT_TRUE(restarted().note_failure(Code::kNotFound));
+  EXPECT_TRUE(restarted().is_open());
+}
+
 TEST_F(ClusterTermsTest, ARefusalClosesTheAgentAndKeepsTheNames) {
   ASSERT_TRUE(restarted().learn(R"({"open":true,"names":["registry.example"]})"));
   EXPECT_FALSE(restarted().learn("OK"));
   EXPECT_TRUE(restarted().is_open());
-  ASSERT_TRUE(restarted().note_refusal());
+  ASSERT_TRUE(restarted().note_failure(Code::kDenied));
   names_.set_listed({});
   EXPECT_FALSE(restarted().is_open());
   EXPECT_TRUE(names_.has("registry.example:16000"));
