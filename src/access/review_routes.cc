@@ -4,6 +4,7 @@
 #include "src/access/token_route.h"
 #include "src/access/trust_list.h"
 #include "src/api/uber.h"
+#include "src/net/deadline.h"
 
 namespace kraken::access {
 namespace {
@@ -20,11 +21,13 @@ http::Way way_of(const Review& review, const net::Certificates& certificates) {
   return {.is_secure = true, .is_certified = true, .identity = chain->front().identity};
 }
 
-bool reads_public_upstream(const Review& review, const IsPublic& is_public) {
+net::Task<bool> reads_public_upstream(const Review& review, const IsPublic& is_public) {
+  constexpr Duration kWaitMax = std::chrono::seconds(2);
   const http::Need& need = review.head.route.need;
-  if (!review.is_local || need.who != http::Need::Who::kRight || need.verb > http::Verb::kPull) return false;
+  if (!review.is_local || need.who != http::Need::Who::kRight || need.verb > http::Verb::kPull) co_return false;
   const auto repository = Repository::parse(review.head.repository);
-  return repository && is_public(*repository);
+  if (!repository) co_return false;
+  co_return co_await net::with_deadline(kWaitMax, is_public(*repository));
 }
 
 net::Task<ReviewResult> evaluate(Review review, std::string agent, Gate& gate, const net::Certificates& certificates) {
@@ -50,10 +53,14 @@ net::Task<void> answer_review(http::Exchange& exchange, Gate& gate, const net::C
   KR_CO_TRY(Review review, Review::decode(body));
   review.head.trace_id = exchange.request().trace_id;
   std::string agent(exchange.request().headers.first(kSubjectHeader));
+  const auto reads_public = co_await reads_public_upstream(review, is_public);
   ReviewResult result;
-  if (!reads_public_upstream(review, is_public)) {
+  if (!reads_public.value_or(false)) {
     KR_CO_TRY(result, co_await evaluate(std::move(review), std::move(agent), gate, certificates));
   }
+  if (result.response && !reads_public)
+    co_return fail(Code::kUnavailable, "cannot find out whether the repository is public: {}",
+                   reads_public.error().detail);
   co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, result.encode());
 }
 

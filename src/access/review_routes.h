@@ -10,7 +10,7 @@
 namespace kraken::access {
 
 /// Whether a repository holds only what its upstream gives to everybody.
-using IsPublic = std::function<bool(const Repository&)>;
+using IsPublic = std::function<net::Task<bool>(Repository)>;
 
 /// `gate` and `certificates` outlive the router.
 void add_review_routes(http::Router& router, Gate& gate, const net::Certificates& certificates, IsPublic is_public);

@@ -67,6 +67,13 @@ bool is_console_page(const http::Route& route) {
 /// browser omit Accept-Encoding.
 bool is_from_agent(const http::Headers& headers) { return headers.has(http::kTimeoutHeader) && !headers.has("Accept-Encoding"); }
 
+/// A pushed image under an upstream's name may be private. Both pointers are null without backends.
+net::Task<bool> is_public_upstream(const backend::Backends* backends, const tasks::MisplacedTags* misplaced, Repository repository) {
+  if (backends == nullptr || !backends->is_public(repository)) co_return false;
+  KR_CO_TRY(const bool has_pushed, co_await misplaced->are_in(std::move(repository)));
+  co_return !has_pushed;
+}
+
 net::Task<http::Refusal> refuse_other_cluster(http::Operation&) { co_return http::Answer{421, {}, "this node belongs to another cluster\n"}; }
 
 net::Task<http::Refusal> refuse_as_removed(http::Operation&) {
@@ -201,7 +208,7 @@ void Servers::add_role_routes(http::Router& router) {
   add_install_routes(router, *storage_.content, [this] { return installer(); });
   access::add_join_routes(router, *joining_, runtime_.gate != nullptr);
   if (runtime_.gate) access::add_token_route(router, *runtime_.gate);
-  const auto is_public = [this](const Repository& repository) { return external_.backends && external_.backends->is_public(repository); };
+  const auto is_public = [this](Repository repository) { return is_public_upstream(external_.backends.get(), storage_.misplaced_tags.get(), std::move(repository)); };
   if (runtime_.gate) access::add_review_routes(router, *runtime_.gate, *runtime_.certificates, is_public);
   tracker::add_agents_route(router, swarm_.agents, [this](const http::RequestHead& head) {
     if (head.certificate) joining_->observe(*head.certificate);

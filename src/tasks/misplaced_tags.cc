@@ -69,6 +69,12 @@ net::Task<> MisplacedTags::scan_repository(Repository repository, Found& found) 
   }
 }
 
+net::Task<bool> MisplacedTags::are_in(Repository repository) const {
+  Found pushed;
+  KR_CO_CHECK(co_await scan_repository(std::move(repository), pushed));
+  co_return pushed.count > 0;
+}
+
 net::Task<bool> MisplacedTags::has_any_gone() const {
   const Found named = found();
   for (const QualifiedTag& name : named.first) {

@@ -20,6 +20,8 @@ class MisplacedTags {
   net::Task<> run();
   /// From memory. Empty if the last scan found none.
   std::string note() const;
+  /// Whether the repository has such a tag now. REQUIRES: its name belongs to an upstream.
+  net::Task<bool> are_in(Repository repository) const;
 
  private:
   struct Found {

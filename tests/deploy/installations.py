@@ -90,6 +90,11 @@ def install_script(site: Site, template: Path, script: Path) -> Installed:
     assert "does not match the CA" in install(f"K1.{'0' * 64}{token[67:]}").stderr
     result = install(token)
     assert result.returncode == 77, result
+    file = agent.directory / "etc/kraken/agent.yaml"
+    written = file.read_text()
+    as_of_0_6 = written.replace(", which keeps your changes", "").replace("\nagent:\n", "\nagent:\n  tags: stale_without_quorum\n")
+    file.write_text(as_of_0_6 + "p2p: {encryption: off}\n")
+    assert install(token).returncode == 77 and file.read_text() == written
     agent.start("agent")
     return Installed(node, agent, password_below(state))
 

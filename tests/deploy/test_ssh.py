@@ -64,7 +64,7 @@ def test_a_second_run_only_renews_expiring_certificates(site):
     assert [line for line in output.splitlines() if line.startswith("[")] == ["[1/1] origin0: update files and reload"]
     assert f"left out {ADDRESS}: unreachable" in output
     site.run("cmp expiring state/pki/origin0/node.crt", code=1)
-    assert before != site.run(served) == site.run("kraken cert show state/pki/origin0/node.crt | grep SHA-256")
+    assert before != site.run(served) == site.run("kraken cert show state/pki/origin0/node.crt | grep -m 1 SHA-256")
     assert node.main_pid() == pid
 
 

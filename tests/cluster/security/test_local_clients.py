@@ -15,12 +15,15 @@ PORTS = {"node": (5000, 5003, 14002, 15000, 15002, 15003, 15004), "agent": (1600
 
 
 class SharedHost(Site):
-    """Its upstream is public, and one account is in `agent.local_users`."""
+    """One account is in `agent.local_users`."""
 
     def __init__(self, kraken: str) -> None:
         super().__init__(kraken, registry={"names": ["registry.example:5000"]})
+
+    def make_upstream_public(self) -> None:
         self.settings["backends"][0]["backend"]["registry_blob"]["strip_prefix"] = "upstream/"
         self.write_config(self.node)
+        self.restart(self.node)
 
     def agent_section(self, agent: Process) -> str:
         return f"{super().agent_section(agent)}  local_users: ['{LISTED}']\n"
@@ -38,6 +41,9 @@ def test_other_accounts_and_foreign_names_get_nothing_private_from_an_agent(krak
         (agent,) = site.start().agents
         layers = {team: f"/v2/{team}/app/blobs/{site.node.push_blob(f'{team}/app', team.encode())}" for team in ("team-a", "public")}
         site.upstream.image("v1", [b"mirrored"])
+        site.node.push_manifest("upstream/pushed", "own", (site.node.push_blob("upstream/pushed", b"{}"), 2), [])
+        site.make_upstream_public()
+        site.wait_ready([agent])
         registry, api = f"http://{agent.host}:16000", f"http://{agent.host}:16002"
         private = registry + layers["team-a"]
 
@@ -48,6 +54,7 @@ def test_other_accounts_and_foreign_names_get_nothing_private_from_an_agent(krak
         assert curl(OTHER, registry + layers["public"]) == (200, "public")
         assert curl(OTHER, f"{registry}/v2/upstream/app/manifests/v1")[0] == 200
         assert curl(OTHER, f"{api}/readyz")[0] == 200
+        assert [curl(account, f"{registry}/v2/upstream/pushed/manifests/own")[0] for account in (0, OTHER)] == [200, 401]
 
         def under(name: str) -> int:
             return curl(0, private, "--header", f"Host: {name}")[0]
