@@ -2,9 +2,11 @@
 
 #include <CLI/CLI.hpp>
 
+#include "http/browsers.h"
 #include "http/errors.h"
 #include "http/server.h"
 #include "src/base/file.h"
+#include "src/net/certificates.h"
 #include "src/net/file_pool.h"
 #include "src/net/listen.h"
 #include "src/net/loop.h"
@@ -25,11 +27,17 @@ int serve(const Words& words) {
   block_stop_signals();
   if (auto allowed = net::check_bind(words.host, false); !allowed) return report(allowed.error());
   if (auto made = file::make_folders(words.folder); !made) return report(made.error());
+  const auto no_certificates = net::Certificates::open({}, "testfs");
+  if (!no_certificates) return report(no_certificates.error());
+  const http::OwnNames names(**no_certificates);
+  http::Security security;
+  // It has no list of names, so it takes any.
+  security.rules.push_back(http::browser_rule({names, {}, [](const http::Operation&) { return false; }}));
   net::Loops loops(1, "testfs");
   net::FilePool pool(2, 256);
   http::Router router;
   add_testfs_routes(router, words.folder, pool);
-  http::Server server(loops, pool, std::move(router), http::Limits{}, http::plain_error, "testfs");
+  http::Server server(loops, pool, std::move(router), http::Limits{}, http::plain_error, "testfs", std::move(security));
   if (auto bound = server.listen(words.host, words.port); !bound) return report(bound.error());
   fmt::print("kraken testfs: http://{}:{} serves {}\n", words.host, server.port(), words.folder);
   std::fflush(stdout);

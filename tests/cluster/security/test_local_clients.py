@@ -6,7 +6,7 @@ import subprocess
 import pytest
 
 from tests.cluster.security.site import Site
-from tests.harness import Cluster, Process, Production, answers, request, require, require_program, wait_for
+from tests.harness import Cluster, Process, Production, answers, request, require, require_program, testfs, wait_for
 from tests.harness.access import PASSWORD, basic
 
 LISTED, OTHER = 70001, 70002  # accounts
@@ -94,5 +94,6 @@ def test_every_port_refuses_other_sites_but_they_may_link_to_the_console(cluster
             for headers in ({"Origin": "https://page.example"}, link):
                 answer = request("GET", process.host, port, "/v2/_catalog", headers=headers)
                 assert answer.status == 403 and b"cross-site" in answer.body, (port, answer)
+    assert request("POST", cluster.backend.host, testfs.PORT, "/files/a", b"a", {"Origin": "https://page.example"}).status == 403
     for port, page in ((14002, "/"), (14002, "/swarm"), (5000, "/console")):
         assert request("GET", cluster.nodes[0].host, port, page, headers=link).status == 200
