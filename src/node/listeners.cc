@@ -122,7 +122,7 @@ void Servers::add_admin_routes(http::Router& router) {
     const std::string why = health_.not_serving();
     return exchange.reply(why.empty() ? 200 : 503, {{"Content-Type", "text/plain; charset=utf-8"}}, (why.empty() ? "OK" : why) + "\n");
   });
-  admin::add_ring_routes(router, status_, swarm_.encrypts_after_rollout());
+  admin::add_ring_routes(router, status_);
   admin::add_repair_routes(router, {.repair = jobs_.repair.get(), .scrubber = jobs_.scrubber.get(), .cluster = &status_, .shards = metadata_.shards.count(), .runner = jobs_.runner.get()});
   console::add_routes(router, {.status = status_,
                                .images = {metadata_.client.get(), storage_.content.get(), registry_referrers_.get()},

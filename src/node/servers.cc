@@ -71,6 +71,7 @@ admin::StatusDeps Servers::status_deps() {
   admin::StatusDeps status;
   status.groups = metadata_.groups.get();
   status.gate = runtime_.gate.get();
+  status.finish_ends_plaintext = swarm_.encrypts_after_rollout();
   status.followed = &metadata_.settings;
   status.client = runtime_.client.get();
   status.self = runtime_.label;

@@ -89,6 +89,7 @@ def test_released_agents_exchange_pieces_with_new_ones_and_hold_up_the_rollout(k
 
         assert old.api("POST", "/x/heartbeat").status == 200
         wait_for(lambda: old.name in json.dumps(node.status()["agents"]), 40, "the node has heard of the released agent")
+        assert f"is blocked: these agents may send plaintext: {old.name}" in site.run("rollout", "status").stdout
         refused = site.run("rollout", "finish")
         assert refused.returncode != 0 and f"may send plaintext: {old.name} ({old.host})." in refused.stdout, refused
         upgrade(old)

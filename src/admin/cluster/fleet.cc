@@ -1,5 +1,6 @@
 #include "src/admin/cluster/fleet.h"
 
+#include "consensus/group/node.h"
 #include "src/admin/ask_nodes.h"
 #include "src/api/admin.h"
 #include "src/api/binder.h"
@@ -55,6 +56,15 @@ Result<> Fleet::check_encryption() const {
               "these agents may send plaintext: {}{}. Upgrade them and remove their `p2p.encryption: off`, or set "
               "that key on the nodes",
               fmt::join(plain, ", "), more);
+}
+
+// What the nodes wait for comes first, because an older one does not pass on whether its agents encrypt.
+net::Task<> check_agents_for_rollout(const StatusDeps& cluster) {
+  if (!cluster.finish_ends_plaintext) co_return Result<>();
+  const group::Rollout rollout = cluster.groups->membership().rollout;
+  if (rollout.version >= rollout.next || !rollout.waits_for.empty()) co_return Result<>();
+  KR_CO_TRY(const Fleet fleet, co_await list_fleet(cluster));
+  co_return fleet.check_encryption();
 }
 
 net::Task<Fleet> list_fleet(const StatusDeps& cluster) {

@@ -30,6 +30,8 @@ struct Fleet {
 };
 
 net::Task<Fleet> list_fleet(const StatusDeps& cluster);
+/// Fleet::check_encryption, if nothing else holds up a rollout that ends plaintext.
+net::Task<> check_agents_for_rollout(const StatusDeps& cluster);
 /// The response of each agent. Those that are not reached within `timeout` fail.
 net::Task<std::vector<Result<std::string>>> ask_agents(http::Client& client, std::vector<FleetAgent> agents,
                                                        const http::Route& route, std::string body, Duration timeout);

@@ -67,6 +67,7 @@ net::Task<std::string> adopt(const StatusDeps& cluster, api::Ring::Force request
 net::Task<std::string> finish_rollout(const StatusDeps& cluster) {
   const std::uint32_t next = group::kKnownVersion;
   if (auto serving = cluster.metadata->may_propose(); !serving) co_return refusal(std::move(serving));
+  if (auto checked = co_await check_agents_for_rollout(cluster); !checked) co_return refusal(std::move(checked));
   // From the next version on, only stored rules count.
   if (cluster.gate != nullptr && cluster.groups->membership().rollout.waits_for.empty())
     if (auto stored = co_await cluster.gate->store_first_rules(cluster.metadata->settings()); !stored)
@@ -75,25 +76,15 @@ net::Task<std::string> finish_rollout(const StatusDeps& cluster) {
   co_return fmt::format("cluster version {} is active; older binaries can no longer join\n", next);
 }
 
-/// What the nodes wait for comes first, because an older one does not pass on whether its agents encrypt.
-net::Task<std::string> finish_if_agents_encrypt(const StatusDeps& cluster) {
-  const group::Rollout rollout = cluster.groups->membership().rollout;
-  if (rollout.version < rollout.next && rollout.waits_for.empty()) {
-    KR_CO_TRY(const Fleet fleet, co_await list_fleet(cluster));
-    if (auto checked = fleet.check_encryption(); !checked) co_return refusal(std::move(checked));
-  }
-  co_return co_await finish_rollout(cluster);
-}
-
 }  // namespace
 
-void add_ring_routes(http::Router& router, const StatusDeps& cluster, bool finish_ends_plaintext) {
+void add_ring_routes(http::Router& router, const StatusDeps& cluster) {
   const api::Binder serve(router, std::cref(cluster));
   serve(api::kRing.contacts, list_contacts);
   serve(api::kRing.replace, replace);
   serve(api::kRing.replace_here, replace_here);
   serve(api::kRing.adopt, adopt);
-  serve(api::kRing.finish_rollout, finish_ends_plaintext ? &finish_if_agents_encrypt : &finish_rollout);
+  serve(api::kRing.finish_rollout, finish_rollout);
   serve(api::kRing.release, release);
 }
 

@@ -5,7 +5,7 @@
 
 namespace kraken::admin {
 
-/// `cluster` outlives the server. `finish_ends_plaintext`: peers will require TLS once the rollout is finished.
-void add_ring_routes(http::Router& router, const StatusDeps& cluster, bool finish_ends_plaintext);
+/// `cluster` outlives the server.
+void add_ring_routes(http::Router& router, const StatusDeps& cluster);
 
 }  // namespace kraken::admin

@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "consensus/group/node.h"
+#include "consensus/group/system_state.h"
 #include "src/admin/ask_nodes.h"
+#include "src/admin/cluster/fleet.h"
 #include "src/admin/health/cluster_status.h"
 #include "src/admin/health/node_status.h"
 #include "src/admin/health/swarm.h"
@@ -34,6 +36,10 @@ net::Task<ClusterStatus> look(const StatusDeps& deps) {
   out.asked = deps.self;
   if (deps.backup) out.backup = RawJson{deps.backup()};
   out.rollout = rollout;
+  if (rollout && rollout->version < rollout->next && rollout->next == group::kKnownVersion) {
+    const auto checked = co_await net::with_deadline(std::chrono::seconds(1), check_agents_for_rollout(deps), "the list of agents");
+    if (!checked) out.rollout->waits_for.push_back(checked.error().detail);
+  }
   co_return out;
 }
 

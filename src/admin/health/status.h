@@ -92,6 +92,7 @@ struct StatusDeps {
   group::Node* groups = nullptr;
   http::Client* client = nullptr;
   const access::Gate* gate = nullptr;                  // null without logins
+  bool finish_ends_plaintext = false;                  // peers will require TLS once the rollout is finished
   std::string self;                                    // label
   std::function<std::vector<StatusMember>()> members;  // all nodes of the ring, this one too, and those that leave it
   /// One that leaves does not answer. True: nothing needs it any more, so it was stopped.
