@@ -63,6 +63,17 @@ bool is_console_page(const http::Route& route) {
   return std::ranges::count(std::array{pages.index.path, pages.directory.path, pages.file.path, pages.root.path, pages.swarm.path}, route.path) > 0;
 }
 
+/// Agents reach nodes by any name that their configuration has. A page can add their header, but cannot make its
+/// browser omit Accept-Encoding.
+bool is_from_agent(const http::Headers& headers) { return headers.has(http::kTimeoutHeader) && !headers.has("Accept-Encoding"); }
+
+/// A pushed image under an upstream's name may be private. Both pointers are null without backends.
+net::Task<bool> is_public_upstream(const backend::Backends* backends, const tasks::MisplacedTags* misplaced, Repository repository) {
+  if (backends == nullptr || !backends->is_public(repository)) co_return false;
+  KR_CO_TRY(const bool has_pushed, co_await misplaced->are_in(std::move(repository)));
+  co_return !has_pushed;
+}
+
 net::Task<http::Refusal> refuse_other_cluster(http::Operation&) { co_return http::Answer{421, {}, "this node belongs to another cluster\n"}; }
 
 net::Task<http::Refusal> refuse_as_removed(http::Operation&) {
@@ -95,8 +106,8 @@ http::Rules Servers::rules(http::Ports ports) {
                              teams::quota_rule(teams.quotas),
                              teams::push_counter(teams.activity),
                              registry::alias_rule(*registry_aliases_)});
-  const auto has_no_logins = [this](const http::Operation&) { return runtime_.gate == nullptr; };
-  rules.insert(rules.begin(), http::browser_rule({names_, http_limits_.trusted_proxies, has_no_logins, is_console_page}));
+  const auto goes_by_address = [this](const http::Operation& operation) { return !runtime_.gate && !is_from_agent(operation.headers); };
+  rules.insert(rules.begin(), http::browser_rule({names_, http_limits_.trusted_proxies, goes_by_address, is_console_page}));
   return rules;
 }
 
@@ -111,7 +122,7 @@ void Servers::add_admin_routes(http::Router& router) {
     const std::string why = health_.not_serving();
     return exchange.reply(why.empty() ? 200 : 503, {{"Content-Type", "text/plain; charset=utf-8"}}, (why.empty() ? "OK" : why) + "\n");
   });
-  admin::add_ring_routes(router, status_, swarm_.encrypts_after_rollout());
+  admin::add_ring_routes(router, status_);
   admin::add_repair_routes(router, {.repair = jobs_.repair.get(), .scrubber = jobs_.scrubber.get(), .cluster = &status_, .shards = metadata_.shards.count(), .runner = jobs_.runner.get()});
   console::add_routes(router, {.status = status_,
                                .images = {metadata_.client.get(), storage_.content.get(), registry_referrers_.get()},
@@ -197,7 +208,7 @@ void Servers::add_role_routes(http::Router& router) {
   add_install_routes(router, *storage_.content, [this] { return installer(); });
   access::add_join_routes(router, *joining_, runtime_.gate != nullptr);
   if (runtime_.gate) access::add_token_route(router, *runtime_.gate);
-  const auto is_public = [this](const Repository& repository) { return external_.backends && external_.backends->is_public(repository); };
+  const auto is_public = [this](Repository repository) { return is_public_upstream(external_.backends.get(), storage_.misplaced_tags.get(), std::move(repository)); };
   if (runtime_.gate) access::add_review_routes(router, *runtime_.gate, *runtime_.certificates, is_public);
   tracker::add_agents_route(router, swarm_.agents, [this](const http::RequestHead& head) {
     if (head.certificate) joining_->observe(*head.certificate);
