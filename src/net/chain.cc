@@ -6,8 +6,10 @@
 #include <algorithm>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "config/tls.h"
 #include "src/net/identity.h"
 #include "src/net/openssl.h"
 
@@ -59,9 +61,14 @@ int check_signers(int is_good, X509_STORE_CTX* context) {
 int check_server(int is_good, X509_STORE_CTX* context) {
   if (check_signers(is_good, context) != 1) return 0;
   const auto identities = identities_of(X509_STORE_CTX_get_current_cert(context));
-  if (std::ranges::none_of(
-          identities, [](const std::string& one) { return one.ends_with(kAgentsAuthority) && !Identity::parse(one); }))
-    return 1;
+  const char* const wanted = X509_VERIFY_PARAM_get0_host(X509_STORE_CTX_get0_param(context), 0);
+  const bool wants_node = wanted != nullptr && std::string_view(wanted) == config::kNodesName;
+  // The certificate of an agent or client whose host or label is "kraken" matches the nodes' name too.
+  const auto is_unfit = [wants_node](const std::string& one) {
+    const auto identity = Identity::parse(one);
+    return identity ? wants_node && identity->role != "node" : one.ends_with(kAgentsAuthority);
+  };
+  if (std::ranges::none_of(identities, is_unfit)) return 1;
   X509_STORE_CTX_set_error(context, X509_V_ERR_INVALID_PURPOSE);
   return 0;
 }

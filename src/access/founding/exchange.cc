@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "config/load.h"
 #include "http/rules.h"
 #include "src/access/join_client.h"
 #include "src/api/binder.h"
@@ -49,11 +50,17 @@ Result<KeysOffer> offer_of(const TlsDirectory& directory) {
   return offer;
 }
 
+std::string founder_in(const config::NodeConfig& config) {
+  const auto all = config::members(config);
+  return all ? all->front().label : "";
+}
+
 }  // namespace
 
 KeysExchange::KeysExchange(const config::NodeConfig& config, std::string label,
                            std::shared_ptr<const net::Certificates> certificates, net::FilePool& pool)
     : label_(std::move(label)),
+      founder_(founder_in(config)),
       is_generated_(config.tls.is_generated),
       directory_(config),
       certificates_(std::move(certificates)),
@@ -116,6 +123,7 @@ net::Task<void> KeysExchange::offer(http::Exchange& exchange) {
   if (own.keys) log::info("tls.authority_given", "address={} label={:.64}", head.remote_address, seeker);
   nlohmann::json answer = offer_as_json(own);
   answer["label"] = label_;
+  answer["founder"] = founder_;
   answer["proof"] = token_->proof(SharedSecret::Side::kHolder, root.fingerprint, request);
   co_return co_await api::reply_json(exchange, answer.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
 }
@@ -134,6 +142,10 @@ net::Task<KeysOffer> KeysExchange::ask(net::HostPort node, std::string label) co
     co_return fail(Code::kDenied, "{} did not prove that it has cluster.token", shown.server);
   if (const std::string found = text_at(answer, "label"); found != label)
     co_return fail(Code::kDenied, "{} is {}; check the addresses in the hashstate", shown.server, found);
+  // Or each of the two could create a CA.
+  if (const std::string founder = text_at(answer, "founder"); !answer.contains("ca") && founder != founder_)
+    co_return fail(Code::kInvalidArgument, "its first label is {}, not {}; give all nodes the same hashstate", founder,
+                   founder_);
   co_return offer_in(answer);
 }
 

@@ -35,6 +35,7 @@ class KeysExchange {
   /// It outlives the router.
   void add_routes(http::Router& router);
   /// Asks the node with that label at its admin port. kDenied: the tokens differ, or another node is there.
+  /// kInvalidArgument: it has no keys, and expects another node to create them.
   net::Task<KeysOffer> ask(net::HostPort node, std::string label) const;
 
  private:
@@ -43,6 +44,7 @@ class KeysExchange {
   net::Task<void> offer(http::Exchange& exchange);
 
   const std::string label_;
+  const std::string founder_;  // the first label, by this node's configuration
   const bool is_generated_;
   const TlsDirectory directory_;
   const std::shared_ptr<const net::Certificates> certificates_;

@@ -215,6 +215,27 @@ TEST_F(KeysExchangeTest, NothingElseDoes) {
   EXPECT_THAT(ask(holder, kFoundingToken).error().detail, HasSubstr("a does not generate its certificates"));
 }
 
+TEST_F(KeysExchangeTest, NodesWithoutACaMustAgreeOnWhoCreatesIt) {
+  GeneratedNode holder;
+  holder.config.hashstate.push_back({.host = "10.0.0.2", .label = "0"});
+  EXPECT_THAT(ask(holder, kFoundingToken).error().detail, HasSubstr("its first label is 0, not a"));
+  holder.found();
+  EXPECT_TRUE(ask(holder, kFoundingToken).value().keys) << "a cluster grows by a label that sorts first";
+}
+
+TEST_F(KeysExchangeTest, AnAgentWithTheNodesNameGetsNoProof) {
+  const GeneratedNode holder;
+  const ClusterKeys keys = holder.found();
+  const net::CertificateRequest request{
+      .role = "agent", .label = "app1", .hosts = {config::kNodesName}, .lifetime = net::kLeafLifetime};
+  const net::Issued issued = net::issue(keys.signer(), request, system_clock().wall()).value();
+  const auto agent = net::Certificates::in_memory({.certificate = {.path = "agent.crt", .text = issued.certificate},
+                                                   .key = {.path = "agent.key", .text = issued.key},
+                                                   .passphrase = {},
+                                                   .authorities = {keys.signer().certificate}});
+  EXPECT_THAT(ask(holder, kFoundingToken, "a", agent.value()).error().detail, HasSubstr("certificate"));
+}
+
 class AdministratorTest : public ::testing::Test {
  protected:
   template <class T>
