@@ -5,9 +5,12 @@
 #include "src/admin/ask_nodes.h"
 #include "src/admin/messages.h"
 #include "src/api/admin.h"
+#include "src/api/registry.h"
 #include "src/base/events.h"
+#include "src/base/file.h"
 #include "src/base/log.h"
 #include "src/metadata/state/tables.h"
+#include "src/net/file_pool.h"
 #include "src/net/identity.h"
 
 namespace kraken::node {
@@ -18,6 +21,33 @@ using metadata::kClosed;
 constexpr Duration kLookSoon = std::chrono::milliseconds(100);
 constexpr Duration kLookAgain = std::chrono::seconds(1);
 constexpr const char* kOpenMode = "open";
+constexpr const char* kLoginsMode = "on";
+
+std::filesystem::path last_mode_file(const config::NodeConfig& config) {
+  return std::filesystem::path(config.metadata.path) / "access-mode";
+}
+
+/// The access_mode with which this node last served during an upgrade; "" if it did not.
+Result<std::string> read_last_mode(const config::NodeConfig& config) {
+  constexpr std::uint64_t kModeBytesMax = 16;
+  auto mode = file::read_all(last_mode_file(config), kModeBytesMax);
+  if (!mode && mode.error().code == Code::kNotFound) return std::string();
+  return mode;
+}
+
+Result<> write_last_mode(const config::NodeConfig& config, bool is_upgrading) {
+  const std::filesystem::path path = last_mode_file(config);
+  if (is_upgrading) return file::replace(path, access_mode(config.access), 0600);
+  std::error_code error;
+  std::filesystem::remove(path, error);
+  if (error) return fail_errno(error.value(), path.string());
+  return {};
+}
+
+net::Task<admin::NodeAnswers<admin::PeerSummary>> ask_for_settings(const admin::StatusDeps& cluster) {
+  admin::PeerSummary own{.settings = cluster.settings()};
+  return admin::ask_nodes(cluster, api::kStatus.peer(api::Status::OfAgents()), admin::ready(std::move(own)));
+}
 
 Result<> check_against_record(const config::Access& access, bool is_closed) {
   if (!is_closed || access.is_on() || access.open) return {};
@@ -38,20 +68,24 @@ Result<> unless_cancelled(Result<> step) {
 
 }  // namespace
 
-Result<> check_closed(const config::Access& access, const kv::View& store) {
-  if (access.is_on() || access.open) return {};
+Result<> check_closed(const config::NodeConfig& config, const kv::View& store) {
+  if (config.access.is_on() || config.access.open) return {};
+  KR_TRY(const std::string last_mode, read_last_mode(config));
   KR_TRY(const auto row, metadata::state::kSettings.get(store, metadata::kSystemShard, {kClosed.of()}));
-  return check_against_record(access, row.has_value());
+  return check_against_record(config.access, row.has_value() || last_mode == kLoginsMode);
 }
 
 std::string access_mode(const config::Access& access) {
-  if (access.is_on()) return "on";
+  if (access.is_on()) return kLoginsMode;
   return access.open ? kOpenMode : "off";
 }
 
 Admittance::Admittance(Deps deps, const kv::View& store, bool is_filling) : deps_(deps) {
+  const auto last_mode = read_last_mode(deps_.runtime.config);
+  has_switched_ = last_mode && !last_mode->empty() && (*last_mode == kLoginsMode) != has_logins();
   // An unreadable row is repaired from the other nodes, and read then.
   if (!deps_.followed.load(store, kClosed.prefix, [this](const auto&) { note_record(); })) return;
+  if (!last_mode || has_switched_) return;
   if (has_logins()) {
     is_known_ = !is_filling && (is_closed_ || !deps_.client.is_upgrade_finished());
   } else {
@@ -71,23 +105,27 @@ net::Task<> Admittance::run(const admin::StatusDeps& cluster, std::vector<config
   net::Scope& scope = *deps_.runtime.watching;
   scope.spawn("node.closed", deps_.followed.follow(settings, kClosed.prefix, [this](const auto&) { note_record(); }));
   if (has_logins()) {
-    has_former_rules_ = !former_rules.empty();
+    has_former_rules_ = !former_rules.empty() && !has_switched_;  // an open cluster did not rely on them
     deps_.runtime.gate->set_first_rules(has_former_rules_ ? std::move(former_rules) : access::rules_of_new_cluster());
     scope.spawn("node.rights",
                 deps_.followed.follow(settings, metadata::kRightsPrefix, [this](const auto&) { share_rights(); }));
   }
 
   while (!is_known_) {
-    auto learned = co_await catch_up();
+    auto learned = co_await catch_up(cluster);
     if (learned) {
-      KR_CO_CHECK(check_against_record(access_, is_closed_));
       is_known_ = true;
       if (has_logins()) share_rights();
     } else {
+      if (!has_logins() && learned.error().code == Code::kDenied) co_return learned;
       KR_CO_CHECK(unless_cancelled(std::move(learned)));
       KR_CO_CHECK(co_await net::sleep_for(kLookSoon));
     }
   }
+  const bool is_upgrading = !deps_.client.is_upgrade_finished();
+  const auto write = [this, is_upgrading] { return write_last_mode(deps_.runtime.config, is_upgrading); };
+  auto written = co_await deps_.runtime.pool->run(write);
+  KR_CO_CHECK(unless_cancelled(std::move(written)));
 
   while (has_logins() || access_.open) {
     auto step = has_logins() ? close() : reopen(cluster);
@@ -99,12 +137,32 @@ net::Task<> Admittance::run(const admin::StatusDeps& cluster, std::vector<config
 }
 
 /// A node with logins admits nobody before the record is on its own disk.
-net::Task<> Admittance::catch_up() {
+net::Task<> Admittance::catch_up(const admin::StatusDeps& cluster) {
   if (has_logins()) {
     KR_CO_CHECK(co_await close());
     KR_CO_CHECK(co_await deps_.followed.catch_up(deps_.client.settings(), std::string(metadata::kRightsPrefix)));
   }
-  co_return co_await deps_.followed.catch_up(deps_.client.settings(), kClosed.of());
+  KR_CO_CHECK(co_await deps_.followed.catch_up(deps_.client.settings(), kClosed.of()));
+  if (!has_logins() && !deps_.client.is_upgrade_finished()) co_return co_await await_nodes_with_logins(cluster);
+  co_return check_against_record(access_, is_closed_);
+}
+
+/// Succeeds if a majority has responded, and none of them has logins.
+net::Task<> Admittance::await_nodes_with_logins(const admin::StatusDeps& cluster) {
+  KR_CO_TRY(auto answers, co_await ask_for_settings(cluster));
+  std::vector<std::string> not_open;
+  for (std::size_t i = 0; i < answers.values.size(); ++i)
+    if (answers.values[i].settings["access"] == kLoginsMode) not_open.push_back(answers.labels[i]);
+  KR_CO_CHECK(check_against_record(access_, !not_open.empty()));
+  set_not_open(not_open);
+  if (not_open.empty() && answers.values.size() > answers.errors.size()) co_return Result<>();
+  KR_CO_CHECK(co_await net::sleep_for(kLookAgain));
+  co_return fail(Code::kUnavailable, "other nodes may require logins");
+}
+
+void Admittance::set_not_open(std::vector<std::string> labels) {
+  const std::scoped_lock lock(mutex_);
+  not_open_ = std::move(labels);
 }
 
 net::Task<> Admittance::close() {
@@ -126,17 +184,12 @@ net::Task<> Admittance::close() {
 net::Task<> Admittance::reopen(const admin::StatusDeps& cluster) {
   const auto record = deps_.followed.below(kClosed.prefix);
   if (record.empty()) co_return Result<>();
-  const auto call = api::kStatus.peer(api::Status::OfAgents());
-  admin::PeerSummary own{.settings = cluster.settings()};
-  KR_CO_TRY(auto answers, co_await admin::ask_nodes(cluster, call, admin::ready(std::move(own))));
+  KR_CO_TRY(auto answers, co_await ask_for_settings(cluster));
   std::vector<std::string> not_open;
   for (std::size_t i = 0; i < answers.values.size(); ++i)
     if (answers.values[i].settings["access"] != kOpenMode) not_open.push_back(answers.labels[i]);
   for (const auto& [label, error] : answers.errors) not_open.push_back(label + " (no response)");
-  {
-    const std::scoped_lock lock(mutex_);
-    not_open_ = not_open;
-  }
+  set_not_open(not_open);
   if (!not_open.empty()) co_return Result<>();
   KR_CO_TRY(const bool is_first, co_await deps_.client.settings().erase(kClosed.of(), record.front().revision));
   if (!is_first) co_return Result<>();
@@ -159,11 +212,12 @@ bool Admittance::admits() const {
 std::string Admittance::why_not_admitting() const {
   if (admits()) return {};
   if (has_logins()) return "users and permissions are not loaded yet";
-  if (!is_closed_) return "this node has no logins, and needs a quorum to learn whether its cluster requires them";
+  const std::scoped_lock lock(mutex_);
+  if (!is_closed_ && not_open_.empty())
+    return "this node has no logins, and needs a quorum to learn whether its cluster requires them";
   if (!access_.open)
     return "the cluster now requires logins, and this node has none; restart it with the `access` section of the "
            "other nodes";
-  const std::scoped_lock lock(mutex_);
   return fmt::format("the cluster requires logins until every node runs with access.open: true; waiting for {}",
                      not_open_.empty() ? "a quorum" : fmt::format("{}", fmt::join(not_open_, ", ")));
 }
@@ -174,6 +228,8 @@ bool Admittance::is_exempt(const http::Operation& operation) const {
   if (route.action == http::Action::kProbe || route.path == api::kStatus.peer.path ||
       route.path == api::kRing.contacts.path)
     return true;
+  // The quorum may depend on a node that still needs the CA. It proves cluster.token.
+  if (route.path == api::kCredentials.node_authority.path) return true;
   const net::Certificates& certificates = *deps_.runtime.certificates;
   const auto own = net::Identity::parse(certificates.identity());
   if (!own || !operation.way.is_certified || !own->has_mate(operation.way.identity, "node")) return false;

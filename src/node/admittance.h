@@ -4,6 +4,7 @@
 // With logins, a node writes that record, and gives its gate the stored users and permissions.
 // Without them, it serves no client while the record exists or may exist. It removes the record once every member has
 // `access.open`. Meanwhile it keeps voting and serving other nodes, so that the nodes can be restarted one at a time.
+// Until an upgrade is finished there is no record. A node then goes by how it last served, and by the other nodes.
 // Threads: any; `run` on the runtime's `watching` scope.
 
 #include <atomic>
@@ -18,9 +19,9 @@
 
 namespace kraken::node {
 
-/// kDenied if the store's cluster is closed, and `access` has neither logins nor `open`. Another error: the store
-/// cannot tell.
-Result<> check_closed(const config::Access& access, const kv::View& store);
+/// kDenied if the node's data is of a closed cluster, and `config` has neither logins nor `access.open`. Another error:
+/// the data cannot tell. Blocks.
+Result<> check_closed(const config::NodeConfig& config, const kv::View& store);
 
 /// What a node tells the others as its setting `access`: "on", "open" or "off".
 std::string access_mode(const config::Access& access);
@@ -57,7 +58,9 @@ class Admittance {
   bool is_exempt(const http::Operation& operation) const;
   void note_record();
   void share_rights();
-  net::Task<> catch_up();
+  void set_not_open(std::vector<std::string> labels);
+  net::Task<> catch_up(const admin::StatusDeps& cluster);
+  net::Task<> await_nodes_with_logins(const admin::StatusDeps& cluster);
   net::Task<> close();
   net::Task<> reopen(const admin::StatusDeps& cluster);
 
@@ -66,6 +69,7 @@ class Admittance {
   std::atomic<bool> is_closed_{false};
   std::atomic<bool> is_known_{false};  // this node's rows are recent enough to go by
   bool has_former_rules_ = false;      // only `run` uses it
+  bool has_switched_ = false;          // logins were turned on or off during an upgrade; set by the constructor
   mutable std::mutex mutex_;
   std::vector<std::string> not_open_;  // labels; guarded by mutex_
 };

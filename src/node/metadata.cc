@@ -24,7 +24,7 @@ Result<> Metadata::open() {
   KR_CHECK(open_store());
   // If the store cannot tell yet, `admit` decides.
   for (const Result<>& checked :
-       {check_closed(config_.access, *store), migrations::check_rules(config_.access, *store)}) {
+       {check_closed(config_, *store), migrations::check_rules(config_.access, *store)}) {
     if (checked || checked.error().code != Code::kDenied) continue;
     refuse_(checked.error());
     return checked;

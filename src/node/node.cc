@@ -24,7 +24,8 @@ Result<std::unique_ptr<Part>> open_part(Arguments&&... arguments) {
   return part;
 }
 
-Result<> check_directory(const config::Access& access, const std::filesystem::path& directory) {
+Result<> check_directory(const config::NodeConfig& config) {
+  const std::filesystem::path directory(config.metadata.path);
   std::error_code error;
   if (!std::filesystem::exists(directory / "CURRENT", error))
     return error ? fail(Code::kIo, "{}: {}", directory.string(), error.message()) : Result<>();
@@ -33,8 +34,8 @@ Result<> check_directory(const config::Access& access, const std::filesystem::pa
   if (!store) return std::unexpected(store.error().as(Code::kIo));
   KR_TRY(const auto applied, group::load_system_state(**store));
   if (!applied) return {};  // the node checks when it joins
-  KR_CHECK(check_closed(access, **store));
-  return migrations::check_rules(access, **store);
+  KR_CHECK(check_closed(config, **store));
+  return migrations::check_rules(config.access, **store);
 }
 
 }  // namespace
@@ -42,7 +43,7 @@ Result<> check_directory(const config::Access& access, const std::filesystem::pa
 Result<> check_data(const config::NodeConfig& config) {
   const config::Access& access = config.access;
   if (access.open || (access.is_on() && !config::has_pattern_admin(access.rules))) return {};
-  const Result<> checked = check_directory(access, config.metadata.path);
+  const Result<> checked = check_directory(config);
   if (checked || checked.error().code == Code::kDenied) return checked;
   return fail(Code::kUnavailable, "only the node's data can tell whether its `access` settings are safe, and it cannot be read: {}",
               checked.error().detail);

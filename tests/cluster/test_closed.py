@@ -93,6 +93,30 @@ def test_a_cluster_is_closed_one_node_at_a_time(kraken: str) -> None:
             assert [node.registry("GET", MANIFEST, headers=who).status for who in ({}, basic("alice"))] == [401, 200]
 
 
+def test_a_cluster_stays_closed_during_an_upgrade(kraken: str, tmp_path: Path) -> None:
+    with guarded(kraken, nodes=3) as cluster:
+        first, second, third = cluster.nodes
+        first.binary = second.binary = third.binary = released_binary(str(tmp_path))
+        cluster.start()
+        assert push(first, basic("alice"), "team-a/app", "v1", b"private")[-1].status == 201
+
+        first.stop()
+        first.binary = kraken
+        logins = set_access(first, "")
+        assert first.start().wait_exit() == 3, "the other nodes have logins"
+        set_access(first, OPEN)
+        wait_until_it_says(first.start(), "waiting for origin1, origin2$")
+        check_serves_nothing(first)
+
+        restart(first, logins)
+        cluster.wait_ready([first])
+        wait_for(Path(first.folder, "metadata/access-mode").exists, 20, "the node notes its logins")
+        for node in cluster.nodes:
+            node.stop()
+        set_access(first, "")
+        assert first.start().wait_exit() == 3, "it had logins itself"
+
+
 def without_rules(kraken: str, nodes: int, binary: str = "") -> Cluster:
     cluster = guarded(kraken, nodes)
     for node in cluster.nodes:
@@ -139,6 +163,21 @@ def test_the_default_rules_of_the_latest_release_become_grants_once(kraken: str,
         cluster.start().nodes[0].push_image("other/app", "v1", [b"layer"])
         refused = cluster.run("backup", "restore", str(backups), "--yes", "--from-other")
         assert refused.returncode != 0 and "would let anyone pull" in refused.stdout, refused
+
+
+def test_a_cluster_that_was_open_during_an_upgrade_gets_no_default_rules(kraken: str, tmp_path: Path) -> None:
+    with without_rules(kraken, 1, released_binary(str(tmp_path))) as cluster:
+        (node,) = cluster.nodes
+        logins = set_access(node, "")
+        cluster.start()
+        node.binary = kraken
+        restart(node, "")
+        cluster.wait_ready()
+        wait_for(Path(node.folder, "metadata/access-mode").exists, 20, "the node notes that it has no logins")
+        for _ in range(2):
+            restart(node, logins)
+            cluster.wait_ready()
+            assert pushes(cluster) == {403}
 
 
 def test_rollout_check_names_the_line_before_any_restart(kraken: str, tmp_path: Path) -> None:

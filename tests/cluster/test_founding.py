@@ -15,6 +15,7 @@ from pathlib import Path
 import pytest
 
 from tests.harness import SLACK, Cluster, Node, random_bytes, request, wait_for, write_layout
+from tests.harness.netns import Network
 
 TOKEN = "what-only-the-nodes-know"
 LOGINS = "access: {enabled: true}\n"
@@ -113,6 +114,16 @@ def test_three_nodes_found_a_cluster_and_survive_the_loss_of_the_first(kraken: s
         assert admin.log_in("a changed password\n").returncode == 0
         for node in cluster.nodes:
             assert TOKEN not in node.log_text() and password.strip() not in node.log_text()
+
+
+def test_an_open_cluster_hands_out_its_ca_before_it_has_a_quorum(kraken: str) -> None:
+    with Network(2) as network, Cluster(kraken, nodes=2, node_yaml=f"access: {{open: true}}\ncluster: {{token: {TOKEN}}}\n") as cluster:
+        for node, place in zip(cluster.nodes, network.places, strict=True):
+            node.host, node.prefix = place.address, place.prefix
+        for node in cluster.nodes:
+            cluster.write_config(node)
+        cluster.start()
+        assert len({(tls_of(node) / "ca.key").read_text() for node in cluster.nodes}) == 1
 
 
 @pytest.mark.needs("curl")
