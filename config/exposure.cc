@@ -176,10 +176,9 @@ Result<> check_exposure(const NodeConfig& config) {
   if (!key_for_logins(config.access).empty()) return check_logins(config.access, tls);
   if (!serves_other_hosts(config)) return {};
   if (!config.access.open)
-    return fail(
-        Code::kInvalidArgument,
-        "other hosts can reach this node, which has no logins, because they need TLS. To get both, remove {}. {}",
-        key_against_tls(tls), kWayToOpen);
+    return fail(Code::kInvalidArgument,
+                "this node would serve other hosts without TLS or logins. {}. To get TLS and logins instead, remove {}",
+                kWayToOpen, key_against_tls(tls));
   if (!tls.has_certificate() && !tls.server.disabled)
     return fail(Code::kInvalidArgument,
                 "other hosts can reach this node, but `tls` names no certificate for it. Set tls.dir, remove the "
@@ -208,11 +207,12 @@ Result<> check_token(const NodeConfig& config) {
           "the label \"{:.100}\" does not fit into a certificate; use up to 64 letters, digits, '.', '-', '_' or ':'",
           member.label);
   if (all.size() == 1 || config.cluster.token.size() >= kClusterTokenBytesMin) return {};
-  return fail(Code::kInvalidArgument,
-              "these nodes have no certificates, so they need the same cluster.token of at least {} characters to get "
-              "them; create one with `openssl rand -hex 24`. For plain HTTP without logins on a trusted network, set "
-              "access.open: true and tls.server.disabled: true instead",
-              kClusterTokenBytesMin);
+  return fail(
+      Code::kInvalidArgument,
+      "cluster.token is {}: nodes that generate their certificates need the same one, of at least {} characters. "
+      "Copy it from another node or, for a new cluster, create one with `openssl rand -hex 24`. For plain HTTP "
+      "without logins on a trusted network, set access.open: true and tls.server.disabled: true instead",
+      config.cluster.token.empty() ? "not set" : "too short", kClusterTokenBytesMin);
 }
 
 }  // namespace kraken::config

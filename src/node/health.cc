@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <set>
 
+#include "src/access/founding/tls_directory.h"
 #include "src/admin/health/problems.h"
 #include "src/base/file.h"
+#include "src/base/hex.h"
 #include "src/blobs/backends/backend_cache.h"
 #include "src/blobs/upkeep/disk.h"
+#include "src/core/digest.h"
 
 namespace kraken::node {
 
@@ -154,10 +157,20 @@ void Health::add_content_problems(admin::Condition& out) const {
   for (const auto& [name, problem] : unusable) add("backend", name, {problem});
 }
 
+/// Keyed with the CA's key, so that it is of no use for guessing the token. "" unless the certificates are generated:
+/// the nodes' handshake compares the token then.
+std::string Health::token_checksum(const config::NodeConfig& config) {
+  if (!config.tls.is_generated) return {};
+  const auto keys = access::TlsDirectory(config).read();
+  if (!keys) return "unknown";
+  return "checksum " + to_hex(hmac_sha256(keys->root.key, config.cluster.token)).substr(0, 8);
+}
+
 std::map<std::string, std::string> Health::settings() const {
   const std::scoped_lock lock(settings_mutex_);
   auto all = settings_;
   all["access"] = access_mode(config_.access);  // changes only with a restart
+  if (!token_checksum_.empty()) all["cluster.token"] = token_checksum_;
   for (const config::Member& member : membership_.hashstate())
     all[std::string(admin::kHashstatePrefix) + member.label] =
         fmt::format("{} with weight {}", member.host, member.weight);

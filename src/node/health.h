@@ -54,6 +54,7 @@ class Health {
 
     admin::Reason reason(std::string_view before, std::string_view after) const;
   };
+  static std::string token_checksum(const config::NodeConfig& config);
   admin::Reason why_not_ready() const;
   admin::Reason why_no_pushes() const;
   bool lacks_leader() const;
@@ -67,6 +68,7 @@ class Health {
   Storage& storage_;
   BackgroundJobs& jobs_;
   const config::NodeConfig& config_ = runtime_.config;
+  const std::string token_checksum_ = token_checksum(config_);
   std::atomic<bool> listening_{false};
   std::atomic<bool> stopping_{false};
   std::atomic<bool> was_serving_{false};

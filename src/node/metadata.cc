@@ -18,13 +18,27 @@
 
 namespace kraken::node {
 
+Result<> check_owner(const config::NodeConfig& config, const std::string& label, const kv::View& store) {
+  KR_TRY(const auto loaded, group::load_identity(store));
+  if (!loaded.identity) return {};
+  if (!label.empty() && label != loaded.identity->label)
+    return fail(Code::kDenied,
+                "the metadata directory belongs to node {}, but this configuration is of node {}; restore its "
+                "hashstate or node.label, or set metadata.path to this node's own directory",
+                loaded.identity->label, label);
+  if (config.raft.shards == loaded.identity->shards) return {};
+  return fail(Code::kDenied,
+              "raft.shards is {}, but the number cannot change; set it to {}, as in the metadata directory",
+              config.raft.shards, loaded.identity->shards);
+}
+
 Result<> Metadata::open() {
   KR_TRY(shards, metadata::Shards::make(config_.raft.shards));
   KR_TRY(auto options, client_options());
   KR_CHECK(open_store());
   // If the store cannot tell yet, `admit` decides.
-  for (const Result<>& checked :
-       {check_closed(config_, *store), migrations::check_rules(config_.access, *store)}) {
+  for (const Result<>& checked : {check_owner(config_, runtime_.label, *store), check_closed(config_, *store),
+                                  migrations::check_rules(config_.access, *store)}) {
     if (checked || checked.error().code != Code::kDenied) continue;
     refuse_(checked.error());
     return checked;

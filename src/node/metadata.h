@@ -22,6 +22,9 @@
 
 namespace kraken::node {
 
+/// kDenied if the store is of another node, or has another number of shards. An empty `label` fits any.
+Result<> check_owner(const config::NodeConfig& config, const std::string& label, const kv::View& store);
+
 /// Called on the threads of the Raft groups; must not block.
 class ShardListener {
  public:

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "config/host.h"
 #include "consensus/group/system_state.h"
 #include "src/admin/cluster/await_settings.h"
 #include "src/admin/health/outlook.h"
@@ -32,6 +33,7 @@ Result<> check_directory(const config::NodeConfig& config) {
   auto store = kv::open_rocksdb(directory, {.read_only = true});
   if (!store) store = kv::open_rocksdb(directory, {.read_only = true});  // a running node may have removed a file
   if (!store) return std::unexpected(store.error().as(Code::kIo));
+  KR_CHECK(check_owner(config, config::own_label(config, config::host_identity()).value_or(""), **store));
   KR_TRY(const auto applied, group::load_system_state(**store));
   if (!applied) return {};  // the node checks when it joins
   KR_CHECK(check_closed(config, **store));
@@ -42,9 +44,9 @@ Result<> check_directory(const config::NodeConfig& config) {
 
 Result<> check_data(const config::NodeConfig& config) {
   const config::Access& access = config.access;
-  if (access.open || (access.is_on() && !config::has_pattern_admin(access.rules))) return {};
   const Result<> checked = check_directory(config);
   if (checked || checked.error().code == Code::kDenied) return checked;
+  if (access.open || (access.is_on() && !config::has_pattern_admin(access.rules))) return {};
   return fail(Code::kUnavailable, "only the node's data can tell whether its `access` settings are safe, and it cannot be read: {}",
               checked.error().detail);
 }

@@ -21,8 +21,8 @@ class Loops;
 
 namespace kraken::node {
 
-/// Whether the node's data allows its `access` section, as a start would find. The node may be running. Passes if there
-/// is no data. Blocks.
+/// Whether the node's data allows its label, shards and `access` section, as a start would find: kDenied if not. The
+/// node may be running. Passes if there is no data, or if it cannot be read and `access` is safe with any. Blocks.
 Result<> check_data(const config::NodeConfig& config);
 
 class Node {

@@ -18,7 +18,7 @@ constexpr std::chrono::days kLifetimeMax{3650};
 
 Result<> require_authentication(const Context& context) {
   if (context.service.deps.gate != nullptr) return {};
-  return fail(Code::kUnsupported, "authentication is disabled; set `access.enabled: true`");
+  return fail(Code::kUnsupported, "authentication is disabled; set `access.enabled: true`, without `access.open`");
 }
 
 Result<std::string> robot_name(std::string name) {

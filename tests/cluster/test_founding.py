@@ -56,7 +56,9 @@ class User:
         """Types each answer after its prompt. Returns the exit code, and the screen up to the last prompt."""
         ours, theirs = pty.openpty()
         screen = ""
-        with subprocess.Popen([self.kraken, "login", "admin", "--host", self.address], env=self.environment, stdin=theirs, stdout=theirs, stderr=theirs) as login:
+        with subprocess.Popen(
+            [self.kraken, "login", "admin", "--host", self.address], env=self.environment, stdin=theirs, stdout=theirs, stderr=theirs
+        ) as login:
             try:
                 for prompt, answer in dialogue:
                     while prompt not in screen:
@@ -104,8 +106,22 @@ def test_three_nodes_found_a_cluster_and_survive_the_loss_of_the_first(kraken: s
         password = Path(wait_for_log(first, r"password_file=(\S+)")).read_text()
         admin = User(kraken, tmp_path, first)
         assert admin.log_in(password, KRAKEN_CA=str(tls_of(first) / "ca.crt")).returncode == 0
-        admin.must("user", "add", "--replace", "admin", stdin="a changed password\n")
 
+        assert third.stop() == 0
+        certificate, original = (tls_of(third) / "node.crt").read_text(), Path(third.config).read_text()
+        cluster.cli_environment = {"TOKEN": TOKEN}
+        for section, instead, remedy in (("hashstate", "", "restore its hashstate"), ("raft", "raft: {shards: 2}\n", "raft.shards is 2")):
+            Path(third.config).write_text(re.sub(section + r":\n(  .*\n)+", "", original) + instead)
+            checked = cluster.run("config", "check", third.config)
+            assert checked.returncode == 3 and remedy in checked.stdout, checked
+            assert third.start().wait_exit() == 3 and remedy in third.log_text()
+        assert (tls_of(third) / "node.crt").read_text() == certificate
+        Path(third.config).write_text(original)
+        third.environment["TOKEN"] = "another-token-that-is-long"
+        cluster.wait_ready([third.start()])
+        wait_for(lambda: "cluster.token differs" in admin.run("status").stdout, 30, "the status names the token")
+
+        admin.must("user", "add", "--replace", "admin", stdin="a changed password\n")
         first.kill()
         shutil.rmtree(first.folder)
         cluster.wait_ready([first.start("--replace")])

@@ -58,6 +58,11 @@ int check_host_for_rollout(const RolloutCheckArguments& arguments) {
       return !std::filesystem::exists(file, error) && !error;
     });
   }
+  if (std::error_code error;
+      files.empty() && std::filesystem::exists(std::filesystem::path(kJoinedFolder) / "agent.crt", error)) {
+    fmt::print("this host's agent has enrolled without a file, and needs no change for this release\n");
+    return kExitOk;
+  }
   if (files.empty())
     return report(Error{Code::kInvalidArgument, "--config is required, because /etc/kraken has no configuration"}),
            kExitUsage;

@@ -187,6 +187,10 @@ int run_node(const Words& words) {
   if (refused != 0) log::warn("node.scheduler", "errno={} what=\"keeping the default scheduling policy\"", refused);
   warn_of(*loaded, words);
   raise_descriptor_limit();
+  // Before the node replaces its certificate with one for a wrong label.
+  if (const auto data = running.tls.is_generated ? node::check_data(running) : Result<>();
+      !data && data.error().code == Code::kDenied)
+    return report(data.error(), "node " + *label), kExitConfig;
   FoundingWait founding;
   if (const auto code = founding.run(running, *label)) return *code;
   std::optional<Error> refusal;  // read only while the node does not run
@@ -383,9 +387,10 @@ void add_agent(CLI::App& app, Invocation& invocation) {
   command->add_option("--join", words->join, "Enroll through this node (HOST:5000) instead of the configured nodes")
       ->envname("KRAKEN_JOIN");
   command
-      ->add_option("--token", words->token,
-                   "Enroll with this token from `kraken cert token --agents`; needed until the agent has a certificate. "
-                   "Prefer the variable, which other users never see")
+      ->add_option(
+          "--token", words->token,
+          "Enroll with this token from `kraken cert token --agents`; needed until the agent has a certificate. "
+          "Prefer the variable, which other users never see")
       ->envname("KRAKEN_TOKEN");
   command->add_option("--zone-file", words->zone_file,
                       "Override agent.zone with the first word of this file, if it has one");

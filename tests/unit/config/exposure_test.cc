@@ -84,7 +84,7 @@ TEST_F(Exposure, OtherHostsGetLoginsUnlessTheOwnerOpensTheCluster) {
 
 TEST_F(Exposure, WhatIsUnclearIsRefusedWithTheWayOn) {
   const std::vector<ExposureCase> cases{
-      {kOtherHosts + kPlainHttp, "remove tls.server.disabled. To let every host"},
+      {kOtherHosts + kPlainHttp, "instead, remove tls.server.disabled"},
       {kOtherHosts + kPlainHttp, "`access: {open: true}`"},
       {kOtherHosts + kPlainHttp, "KRAKEN_OPEN=true"},
       {kOtherHosts + "tls: {dir: /tls, server: {disabled: true}}", "access.open"},
@@ -128,8 +128,9 @@ TEST_F(Exposure, SeveralNodesNeedATokenToGenerateCertificates) {
   EXPECT_TRUE(check_token(load(kOtherHosts).value()));
   EXPECT_TRUE(check_token(load(two + kTlsDir).value()));
   EXPECT_TRUE(check_token(load(two + "cluster: {token: sixteen-letters.}").value()));
-  EXPECT_FALSE(check_token(load(two + "cluster: {token: fifteen-letters}").value()));
-  EXPECT_FALSE(check_token(load(two + kOpenKey).value()));
+  EXPECT_THAT(check_token(load(two + "cluster: {token: fifteen-letters}").value()).error().detail,
+              HasSubstr("too short"));
+  EXPECT_THAT(check_token(load(two + kOpenKey).value()).error().detail, HasSubstr("is not set"));
   EXPECT_FALSE(check_token(load("hashstate: {10.0.0.1: {label: a/b}}").value()));
 }
 
