@@ -55,6 +55,16 @@ Result<> check_secrets(const S3Backend& s3) {
   return plaintext_refusal("its session token", "remove `disable_ssl`");
 }
 
+/// Any parameter may be a credential, whatever its name, except the one that takes the digest.
+Result<> check_query(const std::string& url) {
+  const std::size_t query = url.find('?');
+  if (query == std::string::npos || !is_plaintext(url, false)) return {};
+  if (url.find("%s", query) != std::string::npos && url.find('&', query) == std::string::npos) return {};
+  return plaintext_refusal("the query of its URL, which may hold a token,", "use https://");
+}
+
+Result<> check_secrets(const HttpBackend& files) { return check_query(files.download_url.text); }
+
 Result<> check_secrets(const ShadowBackend& shadow) {
   for (const Backend& side : shadow.sides) KR_CHECK(check_plaintext(side));
   return {};
@@ -84,7 +94,7 @@ Result<> check_plaintext(const NotifiedEndpoint& endpoint) {
   if (endpoint.plaintext || !is_plaintext(endpoint.url, false)) return {};
   for (const auto& header : endpoint.headers)
     if (!is_public_header(header.first)) return plaintext_refusal("its header " + header.first, "use an https:// url");
-  return {};
+  return check_query(endpoint.url);
 }
 
 }  // namespace kraken::config

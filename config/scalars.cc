@@ -16,11 +16,13 @@ namespace {
 constexpr std::array<std::string_view, 8> kLookalikes{"\xE2\x80\x9C", "\xE2\x80\x9D", "\xE2\x80\x9E", "\xE2\x80\x98",
                                                       "\xE2\x80\x99", "\xC2\xA0",     "\xE2\x80\x8B", "\xEF\xBB\xBF"};
 
-/// Keys whose values are addresses even without a scheme.
-constexpr auto kAddressKeys = std::to_array<std::string_view>(
-    {"addr",        "address",   "addrs", "aliases", "allow_redirect", "discovery",        "dns",
-     "docker_host", "endpoint",  "host",  "hosts",   "jwks",           "mirrors",          "namenodes",
-     "names",       "peer_host", "realm", "realms",  "static",         "trusted_networks", "trusted_proxies"});
+/// Keys whose values name hosts, with or without a scheme. Any @ in them ends a login.
+constexpr auto kHostKeys = std::to_array<std::string_view>(
+    {"addr", "address", "addrs", "aliases", "allow_redirect", "dns", "endpoint", "host", "hosts", "mirrors",
+     "namenodes", "names", "peer_host", "realms", "static", "trusted_networks", "trusted_proxies"});
+
+/// Keys whose values are addresses that may have an @ in their path.
+constexpr auto kAddressKeys = std::to_array<std::string_view>({"discovery", "docker_host", "jwks", "realm"});
 
 /// Endings of keys whose values may be any bytes.
 constexpr auto kSecretEndings = std::to_array<std::string_view>(
@@ -29,14 +31,6 @@ constexpr auto kSecretEndings = std::to_array<std::string_view>(
 constexpr std::string_view kHasUserPart =
     "has a user name or password before the host; remove it, and give credentials in their own keys, such as "
     "`security.basic` of a registry or `headers` of a webhook";
-
-/// One value may list several addresses, between commas or spaces.
-bool names_user(const std::string& text) {
-  if (has_user_part(text)) return true;
-  for (std::size_t at = text.find_first_of(", "); at != std::string::npos; at = text.find_first_of(", ", at + 1))
-    if (has_user_part(std::string_view(text).substr(at + 1))) return true;
-  return false;
-}
 
 /// What follows the key's name in a sentence; empty if the text is fine.
 std::string spelling_error(const std::string& text) {
@@ -74,9 +68,9 @@ void add_scalar_errors(const std::string& path, const Tree& value, std::vector<s
   };
   const bool is_url = key.ends_with("url");   // its path or query may hold a token
   const bool is_from_flag = value.line == 0;  // and so through a shell already
-  const bool has_login = std::ranges::count(kAddressKeys, key) > 0
-                             ? names_user(value.scalar)
-                             : (is_url || value.scalar.contains("://")) && has_user_part(value.scalar);
+  const bool is_address = is_url || std::ranges::count(kAddressKeys, key) > 0 || value.scalar.contains("://");
+  const bool has_login =
+      std::ranges::count(kHostKeys, key) > 0 ? value.scalar.contains('@') : is_address && has_user_part(value.scalar);
   if (has_login) {
     add(value, path, kHasUserPart);
   } else if (!is_url && !is_from_flag && !spelling_error(value.scalar).empty()) {
@@ -85,7 +79,7 @@ void add_scalar_errors(const std::string& path, const Tree& value, std::vector<s
   for (const Tree& item : value.list) add_scalar_errors(path, item, out);
   for (const auto& [name, item] : value.map) {
     const bool is_host = key == "hashstate" || (key == "remotes" && (name.contains(':') || !item.list.empty()));
-    if (is_host && has_user_part(name)) {
+    if (is_host && name.contains('@')) {
       add(item, "a key of " + path, kHasUserPart);
       continue;
     }

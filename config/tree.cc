@@ -91,6 +91,13 @@ bool is_known_tag(std::string_view tag) {
   return tag.starts_with(kStandard) && std::ranges::find(kTypes, tag.substr(kStandard.size())) != kTypes.end();
 }
 
+/// Between braces, `password:word` without a space is one key, which an error about unknown keys would repeat.
+bool holds_secret(const std::string& key) {
+  constexpr std::array<std::string_view, 5> kEndings{"password", "token", "secret", "key", "authorization"};
+  const std::string name = lower_case(key.substr(0, key.find(':')));
+  return name.size() < key.size() && std::ranges::any_of(kEndings, [&](std::string_view ending) { return name.ends_with(ending); });
+}
+
 class Builder {
  public:
   Builder(std::string file, std::string_view text, const Environment& environment, Reading reading)
@@ -173,7 +180,11 @@ class Builder {
       if (!item.first.IsScalar()) {
         return fail(Code::kInvalidArgument, "{}:{}: a key must be a plain string", file_, item.first.Mark().line + 1);
       }
-      KR_TRY(std::string key, replaced(item.first.Scalar(), tree));
+      const std::string typed = item.first.Scalar();
+      if (reading_ == Reading::kStrict && item.second.IsNull() && holds_secret(typed)) {
+        return fail(Code::kInvalidArgument, "{}:{}: {} needs a space after the colon", file_, item.first.Mark().line + 1, typed.substr(0, typed.find(':')));
+      }
+      KR_TRY(std::string key, replaced(typed, tree));
       KR_TRY(Tree child, build(item.second, depth + 1));
       child.line = item.first.Mark().line + 1;
       if (const Tree* first = tree.find(key); first != nullptr) {

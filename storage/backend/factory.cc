@@ -89,6 +89,7 @@ Result<std::unique_ptr<Backend>> make(const config::S3Backend& settings, const c
   KR_TRY(options.access.elsewhere.allowed, config::HostList::parse(entry.allow_redirect));
   KR_CHECK(use_files(entry.tls, options.access.tls, options.access.elsewhere));
   options.access.slots = means.slots;
+  options.access.plaintext = entry.plaintext;
   return std::make_unique<S3>(means.client, means.files, std::move(options));
 }
 

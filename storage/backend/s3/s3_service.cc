@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "config/host.h"
 #include "http/host_line.h"
 #include "http/url.h"
 #include "src/base/file.h"
@@ -170,6 +171,12 @@ net::Task<http::ClientResponse> S3Service::ask(S3Request request) {
     const Terms used = terms();
     const Server server =
         redirected.value_or(Server{.host = access_.bucket.host(used.region), .port = access_.bucket.port});
+    const bool is_exposed = access_.tls == nullptr && !access_.plaintext && !config::is_loopback(server.host);
+    if (is_exposed && !credentials.session_token.empty())
+      co_return fail(Code::kDenied,
+                     "refusing to send a session token to {} without TLS; remove `disable_ssl`, or add `plaintext: "
+                     "true` to the entry",
+                     server.host);
     http::ClientRequest sent = signed_request(request, credentials, used, server);
     if (redirected)
       KR_CO_CHECK(co_await restrict_egress(client_, access_.bucket.host(used.region), sent, access_.elsewhere.allowed));

@@ -29,6 +29,7 @@ struct S3Access {
   std::shared_ptr<const net::TlsClient> tls;  // null: plain
   Elsewhere elsewhere = {};                   // where it redirects, and whoever gives credentials
   std::shared_ptr<Slots> slots = std::make_shared<Slots>();
+  bool plaintext = false;  // a session token may go to another host without TLS
 };
 
 struct S3Request {

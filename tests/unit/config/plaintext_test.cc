@@ -52,6 +52,8 @@ TEST_F(SecretsTest, GoOverTlsOrToLoopbackUnlessTheEntrySaysPlaintext) {
       entry_of("s3: {bucket: b, endpoint: HOST, disable_ssl: true, aws_session_token: t}"),
       entry_of("shadow: {active_backend: {s3: {bucket: b}}, shadow_backend: {redis_tag: {redis: {addr: 'HOST:1'}, "
                "password: p}}}"),
+      entry_of("http: {download_url: 'http://HOST/get?digest=%s&key=k'}"),
+      "notifications: {endpoints: [{MORE name: a, url: 'http://HOST/build?token=t'}]}",
       "backup: {to: {MORE backend: {hdfs: {namenodes: ['HOST:1'], delegation_token: /t}}}}",
       "remotes: {a: {MORE address: 'http://HOST', match: [.*], security: {basic: {identitytoken: t}}}}",
       "notifications: {endpoints: [{MORE name: a, url: 'http://HOST/', headers: {Authorization: [Bearer t]}}]}",
@@ -67,11 +69,11 @@ TEST_F(SecretsTest, GoOverTlsOrToLoopbackUnlessTheEntrySaysPlaintext) {
 }
 
 TEST_F(SecretsTest, NeedNoExceptionWithTlsOrWhereThereAreNone) {
-  for (const char* backend :
-       {"redis_tag: {redis: {addr: 'far:1'}}", "redis_tag: {redis: {addr: 'far:1'}, password: p, tls: true}",
-        "redis_tag: {redis: {addr: 'far:1'}, password: p, plaintext: true}",
-        "registry_blob: {address: 'http://far', security: {basic: {username: '', password: ''}}}",
-        "s3: {bucket: b, disable_ssl: true, aws_access_key_id: a, aws_secret_access_key: b}"})
+  for (const char* backend : {"redis_tag: {redis: {addr: 'far:1'}}", "http: {download_url: 'http://far/get?digest=%s'}",
+                              "redis_tag: {redis: {addr: 'far:1'}, password: p, tls: true}",
+                              "redis_tag: {redis: {addr: 'far:1'}, password: p, plaintext: true}",
+                              "registry_blob: {address: 'http://far', security: {basic: {username: '', password: ''}}}",
+                              "s3: {bucket: b, disable_ssl: true, aws_access_key_id: a, aws_secret_access_key: b}"})
     EXPECT_EQ(error_of(with(entry_of(backend), "MORE", "")), "") << backend;
   EXPECT_EQ(error_of(with(entry_of("redis_tag: {redis: {addr: 'far:1'}, password: p}"), "MORE", "tls: {ca: /c},")), "");
 }
@@ -95,6 +97,19 @@ TEST_F(SecretsTest, InAnAddressAreRefusedAndNotRepeated) {
     for (const char* address : {"me:hunter2@far:5000", "https://me:hunter2@far", "https://me:hunter2/$X@far"})
       EXPECT_THAT(error_of(with(with(file, "MORE", ""), "AT", address)), AllOf(Not(""), Not(HasSubstr("hunter2"))))
           << file << " with " << address;
+}
+
+TEST_F(SecretsTest, ThatLookLikeAPortAndAPathAreRefusedToo) {
+  for (const char* address : {"me:12/hunter2@far", "https://to/hunter2@far"})
+    EXPECT_THAT(error_of(with(with(entry_of("registry_blob: {address: 'AT'}"), "MORE", ""), "AT", address)),
+                AllOf(HasSubstr("before the host"), Not(HasSubstr("hunter2"))))
+        << address;
+}
+
+TEST_F(SecretsTest, WithoutASpaceAfterTheirKeyAreNotRepeated) {
+  for (const char* file : {"cluster: {token:hunter2}", "remotes: {a: {security: {basic: {password:hunter2}}}}",
+                           "notifications: {endpoints: [{headers: {Authorization:Bearer hunter2}}]}"})
+    EXPECT_THAT(error_of(file), AllOf(HasSubstr("a space after the colon"), Not(HasSubstr("hunter2")))) << file;
 }
 
 TEST_F(SecretsTest, ThatYamlWouldDropAreRefusedAndNotRepeated) {

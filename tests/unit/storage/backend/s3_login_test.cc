@@ -206,6 +206,15 @@ TEST_F(S3LoginTest, CredentialsThatTheServiceSaysHaveEndedAreReplacedAtOnce) {
   bucket.stop(10ms);
 }
 
+TEST_F(S3LoginTest, ASessionTokenOfTheEnvironmentStaysOnThisHostWithoutTls) {
+  const config::S3Backend settings{.bucket = "b", .endpoint = "store.invalid", .disable_ssl = true};
+  const auto own_name = [](const std::string& name) { return std::optional<std::string>(name); };
+  S3 s3(client_, pool_, S3::options_of(settings, own_name).value(), clock_);
+  const auto read = net::block_on(loops_.at(0).executor(), s3.read_small("key", 100));
+  ASSERT_FALSE(read);
+  EXPECT_THAT(read.error().detail, HasSubstr("`plaintext: true`"));
+}
+
 TEST_F(S3LoginTest, WithoutASettingTheEnvironmentSelectsTheSourceButNeverTheInstance) {
   Variables all = variables();
   all["AWS_SHARED_CREDENTIALS_FILE"] = folder_.path() / "credentials";
