@@ -49,6 +49,22 @@ Result<> check_expression(const std::string& expression) {
               expression, meant);
 }
 
+Result<> check_tag_expression(const std::string& expression) {
+  KR_CHECK(check_expression(expression));
+  static const RE2 kCountOrFlags(R"(\{\d+(?:,\d*)?\}|\(\?[\w<-]*[:>)])");
+  static const RE2 kNotInTags(R"(\\?[\s,;:/@!"'{}]|\\[\\*])");
+  std::string plain = expression;
+  RE2::GlobalReplace(&plain, kCountOrFlags, "()");
+  for (const std::string& token : expression_tokens(plain)) {
+    if (!RE2::FullMatch(token, kNotInTags)) continue;
+    return fail(Code::kInvalidArgument,
+                R"("{}" asks for "{}", which no tag contains; write one regular expression for the tag alone, as in )"
+                R"("stable|v.*")",
+                expression, token.back());
+  }
+  return {};
+}
+
 Result<> check_search_expression(const std::string& expression) {
   KR_CHECK(check_expression(expression));
   std::vector<std::string> alternatives(1);

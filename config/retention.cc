@@ -53,7 +53,7 @@ Result<std::string> repositories_pattern(const Tree& tree) {
 
 Result<std::string> tags_pattern(const Tree& tree) {
   if (tree.kind != Kind::kScalar || tree.scalar.empty()) return wrong(tree, "a regular expression for tags is missing");
-  if (const auto valid = check_expression(tree.scalar); !valid) return wrong(tree, valid.error().detail);
+  if (const auto valid = check_tag_expression(tree.scalar); !valid) return wrong(tree, valid.error().detail);
   return tree.scalar;
 }
 

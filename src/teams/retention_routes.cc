@@ -40,7 +40,7 @@ Result<tasks::StoredRetention> rule_of(const RequestHead& head, const api::Teams
                 "say which tags to keep (newest, pushed within or pulled within), or how long to keep untagged images");
   if (keeps_tags && rule.tags.empty())
     return fail(Code::kInvalidArgument, "say which tags the rule may delete; `--tags '.*'` stands for all");
-  if (keeps_tags) KR_CHECK(config::check_expression(rule.tags));
+  if (keeps_tags) KR_CHECK(config::check_tag_expression(rule.tags));
   KR_CHECK(tasks::RetentionRules::make({rule.rule()}));
   return rule;
 }

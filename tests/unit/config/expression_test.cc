@@ -27,6 +27,13 @@ TEST(Expression, AnyOtherStarIsMeant) {
     EXPECT_TRUE(check_expression(text)) << text;
 }
 
+TEST(Expression, ForTagsHasOnlyWhatATagCanContain) {
+  for (const char* text : {"stable|v.*", R"(v\d{1,3}(?:\.\d+){2})", "(?i)latest", "(?P<n>a)", "[^/:]+", R"(\p{Lu}+)"})
+    EXPECT_TRUE(check_tag_expression(text)) << text;
+  for (const char* text : {"v*", "{stable,latest}", "v.*, latest", "app:v.*", "/v.*/", "v.*\n", "!latest", R"(v\\d+)"})
+    EXPECT_FALSE(check_tag_expression(text)) << text;
+}
+
 TEST(Expression, EveryAlternativeOfASearchSaysWhereItStarts) {
   for (const char* text : {"^public/", ".*", ".*-prod:", ":v[0-9]", "^(a|b)/", "^a/|^b/", "^a[|]b", R"(^a\|b)"})
     EXPECT_TRUE(check_search_expression(text)) << text;
