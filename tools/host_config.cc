@@ -11,26 +11,43 @@
 #include "src/access/gate.h"
 #include "src/agent/access/local_users.h"
 #include "src/base/secret.h"
+#include "storage/backend/s3/s3_bucket.h"
 
 namespace kraken::tools {
 namespace {
 
-void add_secret_files(const config::Backend& entry, std::vector<std::string>& files) {
-  const auto add = [&files](const auto& settings) {
-    if constexpr (requires { settings.password_file; }) files.push_back(settings.password_file);
-    if constexpr (requires { settings.token_file; }) files.push_back(settings.token_file);
-    if constexpr (requires { settings.delegation_token; }) files.push_back(settings.delegation_token);
-    if constexpr (requires { settings.sides; })
-      for (const config::Backend& side : settings.sides) add_secret_files(side, files);
-  };
-  std::visit(add, entry.settings);
+void add_with_sides(const config::Backend& entry, std::vector<const config::Backend*>& entries) {
+  entries.push_back(&entry);
+  if (const auto* const shadow = std::get_if<config::ShadowBackend>(&entry.settings))
+    for (const config::Backend& side : shadow->sides) add_with_sides(side, entries);
+}
+
+std::vector<const config::Backend*> backend_entries_of(const config::NodeConfig& node) {
+  std::vector<const config::Backend*> entries;
+  for (const auto* list : {&node.backends, &node.origin.backends, &node.build_index.backends})
+    for (const config::Backend& entry : *list) add_with_sides(entry, entries);
+  if (node.backup.to.backend) add_with_sides(*node.backup.to.backend, entries);
+  return entries;
+}
+
+/// What no environment can put right.
+Result<> check_bucket_of(const config::Backend& entry) {
+  const auto* const written = std::get_if<config::S3Backend>(&entry.settings);
+  if (written == nullptr) return {};
+  config::S3Backend settings = *written;
+  if (settings.region.empty()) settings.region = "us-east-1";  // the service may have AWS_REGION
+  KR_CHECK(backend::S3Bucket::of(settings));
+  return {};
 }
 
 std::vector<std::string> secret_files_of(const config::NodeConfig& node) {
   std::vector<std::string> files;
-  for (const auto* list : {&node.backends, &node.origin.backends, &node.build_index.backends})
-    for (const config::Backend& entry : *list) add_secret_files(entry, files);
-  if (node.backup.to.backend) add_secret_files(*node.backup.to.backend, files);
+  const auto add = [&files](const auto& settings) {
+    if constexpr (requires { settings.password_file; }) files.push_back(settings.password_file);
+    if constexpr (requires { settings.token_file; }) files.push_back(settings.token_file);
+    if constexpr (requires { settings.delegation_token; }) files.push_back(settings.delegation_token);
+  };
+  for (const config::Backend* entry : backend_entries_of(node)) std::visit(add, entry->settings);
   for (const auto* list : {&node.remotes, &node.build_index.remotes})
     for (const config::Remote& remote : *list) files.push_back(remote.server.password_file);
   for (const config::Issuer& issuer : node.access.issuers) files.push_back(issuer.token_file);
@@ -80,6 +97,7 @@ Result<> check_node_files(const config::NodeConfig& config) {
   note("", access::check_files(config.access));
   note("access.audit.file", check_audit_log(config));
   if (!config.tls.is_generated) note("tls", check_tls_files(config.tls, "node"));
+  for (const config::Backend* entry : backend_entries_of(config)) note(entry->name, check_bucket_of(*entry));
   for (const std::string& file : secret_files_of(config))
     if (::access(file.c_str(), R_OK) == 0) note("", read_secret(file));
   if (errors.empty()) return {};

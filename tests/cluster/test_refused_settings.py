@@ -16,6 +16,7 @@ def test_what_fails_the_check_neither_starts_nor_reloads(kraken: str, tmp_path: 
     upstream = "backends: [{namespace: .*, backend: {registry_blob: {%s}}}]"
     refused = {
         "backends: [{namespace: .*, delete: false, backend: {testfs: {addr: '127.0.0.1:1'}}}]": "use `never`",
+        "backends: [{namespace: .*, backend: {s3: {bucket: images, endpoint: 'http://127.0.0.1:1'}}}]": "`disable_ssl` is false",
         "---\nlog: {level: debug}": "a second document",
         "protect: [{repositories: [a], tags: 'v*', from: [overwrite]}]": 'write "v.*"',
         upstream % f"address: 'me:{PASSWORD}@127.0.0.1:1'": "password before the host",
