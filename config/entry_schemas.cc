@@ -9,7 +9,8 @@ using json = nlohmann::ordered_json;
 
 json typed(json type) { return {{"type", std::move(type)}}; }
 json text() { return typed("string"); }
-json amount() { return typed(json::array({"string", "integer"})); }  // a duration, size or rate
+json text_or_number() { return typed(json::array({"string", "integer"})); }
+json duration_schema() { return {{"type", json::array({"string", "integer"})}, {"maximum", 0}}; }  // only 0 has no unit
 json list_of(json item) { return {{"type", "array"}, {"items", std::move(item)}}; }
 json texts() { return {{"type", json::array({"array", "string"})}, {"items", text()}}; }
 json map_of(json value) { return {{"type", "object"}, {"additionalProperties", std::move(value)}}; }
@@ -41,9 +42,9 @@ json backend() {
   const json flag = typed("boolean");
   const json bandwidth = object("", {{"enable", flag},
                                      {"enabled", flag},
-                                     {"egress_bits_per_sec", amount()},
-                                     {"ingress_bits_per_sec", amount()},
-                                     {"token_size", amount()}});
+                                     {"egress_bits_per_sec", text_or_number()},
+                                     {"ingress_bits_per_sec", text_or_number()},
+                                     {"token_size", text_or_number()}});
   json by_type = map_of(typed(json::array({"object", "null"})));
   by_type["properties"]["name_path"] = text();
   json entry = object("namespace name", {{"backend", by_type},
@@ -79,6 +80,7 @@ std::optional<json> entry_schema(std::string_view path, Kind kind) {
         object("issuer audience jwks certificates user groups realm discovery ca token_file client_id client_secret "
                "scopes login_lifetime",
                {{"algorithms", list_of(text())}, {"claims", map_of(texts())}, {"group_map", map_of(texts())}}));
+  if (path == "agent.local_users") return list_of(text_or_number());
   if (path == "retention")
     return list_of(object("", {{"repositories", texts()},
                                {"tags", list_of(object("match", {{"keep", keep()}}))},
@@ -86,9 +88,9 @@ std::optional<json> entry_schema(std::string_view path, Kind kind) {
   if (path == "protect") return list_of(object("tags", {{"repositories", texts()}, {"from", texts()}}));
   if (path == "notifications.endpoints")
     return list_of(object("name url", {{"headers", map_of(texts())},
-                                       {"timeout", amount()},
+                                       {"timeout", duration_schema()},
                                        {"threshold", typed("integer")},
-                                       {"backoff", amount()},
+                                       {"backoff", duration_schema()},
                                        {"pulls", typed("boolean")},
                                        {"plaintext", typed("boolean")},
                                        {"tls", object("ca cert key")},

@@ -10,6 +10,7 @@
 #include "config/expression.h"
 #include "config/options.h"
 #include "config/shared.h"
+#include "config/stock.h"
 #include "src/core/digest.h"
 
 namespace kraken::config {
@@ -111,6 +112,8 @@ std::string schema(const std::string& title, const std::vector<Option<C>>& optio
       rest.remove_prefix(dot + 1);
     }
     json leaf = entry_schema(option.path, option.kind).value_or(schema_of(option.kind, option.least, option.most, option.choices));
+    const bool needs_unit = (option.kind == Kind::kDuration || option.kind == Kind::kBytes) && !has_stock_unit(option.path);
+    if (needs_unit) leaf["maximum"] = 0;  // of a number; it does not apply to text
     leaf["description"] = option.meaning;
     if (const Tree value = option.get(defaults); value.kind == Tree::Kind::kScalar && !value.scalar.empty()) {
       if (option.kind == Kind::kBoolean) {

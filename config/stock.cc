@@ -221,6 +221,11 @@ const std::vector<ForeignKey>& foreign_keys() {
   return table;
 }
 
+bool has_stock_unit(std::string_view path) {
+  const auto ends_path = [&](std::string_view ending) { return path.ends_with(ending); };
+  return std::ranges::any_of(kNanosecondKeys, ends_path) || std::ranges::any_of(kByteKeys, ends_path);
+}
+
 const ForeignKey* foreign_key(std::string_view path) {
   static constexpr std::array<std::string_view, 4> kRoles{"origin.", "tracker.", "build_index.", "proxy."};
   const auto ends_so = [&](const ForeignKey& key) {

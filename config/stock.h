@@ -18,6 +18,9 @@ const std::vector<ForeignKey>& foreign_keys();
 /// Null where the key is none of stock's.
 const ForeignKey* foreign_key(std::string_view path);
 
+/// Whether stock has a duration or size at this dotted path, and so writes it without a unit.
+bool has_stock_unit(std::string_view path);
+
 /// Puts what stock calls otherwise where `kraken node` or `kraken agent` looks for it. What the file says under the
 /// name of here wins. Round numbers in stock's keys get the unit that stock gives them.
 enum class Role { kNode, kAgent };
