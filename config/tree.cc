@@ -91,11 +91,10 @@ bool is_known_tag(std::string_view tag) {
   return tag.starts_with(kStandard) && std::ranges::find(kTypes, tag.substr(kStandard.size())) != kTypes.end();
 }
 
-/// Between braces, `password:word` without a space is one key, which an error about unknown keys would repeat.
-bool holds_secret(const std::string& key) {
-  constexpr std::array<std::string_view, 5> kEndings{"password", "token", "secret", "key", "authorization"};
-  const std::string name = lower_case(key.substr(0, key.find(':')));
-  return name.size() < key.size() && std::ranges::any_of(kEndings, [&](std::string_view ending) { return name.ends_with(ending); });
+/// Between braces, `name:value` is one key without a value. It would be skipped as empty, or repeated with its secret.
+bool lacks_space_after_name(const std::string& key) {
+  const std::size_t end = lower_case(key).find_first_not_of("abcdefghijklmnopqrstuvwxyz_-");
+  return end != 0 && end != std::string::npos && key[end] == ':';
 }
 
 class Builder {
@@ -181,7 +180,7 @@ class Builder {
         return fail(Code::kInvalidArgument, "{}:{}: a key must be a plain string", file_, item.first.Mark().line + 1);
       }
       const std::string typed = item.first.Scalar();
-      if (reading_ == Reading::kStrict && item.second.IsNull() && holds_secret(typed)) {
+      if (reading_ == Reading::kStrict && item.second.IsNull() && lacks_space_after_name(typed)) {
         return fail(Code::kInvalidArgument, "{}:{}: {} needs a space after the colon", file_, item.first.Mark().line + 1, typed.substr(0, typed.find(':')));
       }
       KR_TRY(std::string key, replaced(typed, tree));

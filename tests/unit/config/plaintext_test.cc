@@ -107,7 +107,8 @@ TEST_F(SecretsTest, ThatLookLikeAPortAndAPathAreRefusedToo) {
 }
 
 TEST_F(SecretsTest, WithoutASpaceAfterTheirKeyAreNotRepeated) {
-  for (const char* file : {"cluster: {token:hunter2}", "remotes: {a: {security: {basic: {password:hunter2}}}}",
+  for (const char* file : {"cluster: {token:hunter2}", "remotes: {a: {address: far, match: [.*], deletes:hunter2}}",
+                           "remotes: {a: {security: {basic: {password:hunter2}}}}",
                            "notifications: {endpoints: [{headers: {Authorization:Bearer hunter2}}]}"})
     EXPECT_THAT(error_of(file), AllOf(HasSubstr("a space after the colon"), Not(HasSubstr("hunter2")))) << file;
 }
