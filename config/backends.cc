@@ -388,11 +388,17 @@ Tree written(const Backend& backend) {
   return tree;
 }
 
+bool has_strip_prefix(const Backend& entry) {
+  const auto* const registry = std::get_if<RegistryBackend>(&entry.settings);
+  const auto* const hub = std::get_if<HuggingFaceBackend>(&entry.settings);
+  return (registry != nullptr && !registry->strip_prefix.empty()) || (hub != nullptr && !hub->strip_prefix.empty());
+}
+
 /// The first entry that matches a repository gets it. A registry is also reached by its host, as a mirror.
 bool is_unreachable(const Backend& entry, const std::vector<Backend>& earlier) {
   const auto gets = [&](bool (Backend::*keeps)() const) {
     return (entry.*keeps)() && std::ranges::none_of(earlier, [&](const Backend& other) {
-             return (other.*keeps)() && (other.names == ".*" || other.names == entry.names);
+             return (other.*keeps)() && (other.names == ".*" ? !has_strip_prefix(other) : other.names == entry.names);
            });
   };
   return !entry.type.starts_with("registry_") && !gets(&Backend::keeps_blobs) && !gets(&Backend::keeps_tags);

@@ -39,6 +39,20 @@ TEST_F(BackendsTest, TheFirstPatternThatIsFoundInTheNameCounts) {
   EXPECT_EQ(backends.named("gone"), nullptr);
 }
 
+TEST_F(BackendsTest, AnUpstreamGetsOnlyNamesWithItsStripPrefix) {
+  config::NodeConfig config;
+  config.backends = entries(R"(
+- {namespace: hub/*, name: hub, backend: {registry_blob: {address: "a:1", strip_prefix: hub}}}
+- {namespace: .*, name: models, backend: {huggingface: {address: "b:1", strip_prefix: hf/}}}
+- {namespace: .*, name: own, backend: {testfs: {addr: "c:1"}}}
+)");
+  const Backends backends = make(std::move(config));
+  EXPECT_EQ(name(backends.for_blobs("hub/nginx")), "~hub");
+  EXPECT_EQ(name(backends.for_blobs("hf/org/model")), "~models");
+  EXPECT_EQ(name(backends.for_blobs("hubris/app")), "~own");
+  EXPECT_EQ(name(backends.for_tag(Repository::parse("team-a/github-runner").value(), v1_)), "~own");
+}
+
 TEST_F(BackendsTest, TheOperatorMaySayThatAServiceLosesNothing) {
   config::NodeConfig config;
   config.backends = entries("[{namespace: .*, name: store, durable: true, backend: {testfs: {addr: 'a:1'}}}]");
