@@ -91,6 +91,12 @@ bool is_known_tag(std::string_view tag) {
   return tag.starts_with(kStandard) && std::ranges::find(kTypes, tag.substr(kStandard.size())) != kTypes.end();
 }
 
+/// Between braces, `name:value` is one key without a value. It would be skipped as empty, or repeated with its secret.
+bool lacks_space_after_name(const std::string& key) {
+  const std::size_t end = lower_case(key).find_first_not_of("abcdefghijklmnopqrstuvwxyz_-");
+  return end != 0 && end != std::string::npos && key[end] == ':';
+}
+
 class Builder {
  public:
   Builder(std::string file, std::string_view text, const Environment& environment, Reading reading)
@@ -173,7 +179,11 @@ class Builder {
       if (!item.first.IsScalar()) {
         return fail(Code::kInvalidArgument, "{}:{}: a key must be a plain string", file_, item.first.Mark().line + 1);
       }
-      KR_TRY(std::string key, replaced(item.first.Scalar(), tree));
+      const std::string typed = item.first.Scalar();
+      if (reading_ == Reading::kStrict && item.second.IsNull() && lacks_space_after_name(typed)) {
+        return fail(Code::kInvalidArgument, "{}:{}: {} needs a space after the colon", file_, item.first.Mark().line + 1, typed.substr(0, typed.find(':')));
+      }
+      KR_TRY(std::string key, replaced(typed, tree));
       KR_TRY(Tree child, build(item.second, depth + 1));
       child.line = item.first.Mark().line + 1;
       if (const Tree* first = tree.find(key); first != nullptr) {
