@@ -25,7 +25,9 @@ class Creation {
     KR_CO_CHECK(co_await for_each_index(job_.metadata.shards().count(), kRecordsAtOnce,
                                         [this](std::size_t i) { return advance_time(i); }));
     KR_CO_TRY(survey_, co_await survey_backends(job_, reads_backends_ && !job_.request.dry_run, gaps_));
-    if (!job_.request.dry_run) KR_CO_CHECK(co_await complete_pins(job_));
+    if (!job_.request.dry_run) {
+      KR_CO_TRY(set_.incomplete_pins, co_await complete_pins(job_));
+    }
     KR_CO_CHECK(co_await list_stored());
     KR_CO_CHECK(co_await save_content());
     summary_.knows_backends = true;
@@ -34,6 +36,10 @@ class Creation {
     if (gaps_.misses_images)
       losses_ +=
           fmt::format("{}images in {} cannot be read", losses_.empty() ? "" : "; ", fmt::join(gaps_.depends_on, ", "));
+    summary_.misses_pins = !set_.incomplete_pins.empty();
+    if (summary_.misses_pins)
+      losses_ += fmt::format("{}pinned images such as {} lack parts; unpin those that their upstream has withdrawn",
+                             losses_.empty() ? "" : "; ", set_.incomplete_pins.front());
     KR_CO_CHECK(co_await save_parts());
     summary_.finished_at = unix_now();
     summary_.took_ms = static_cast<std::uint64_t>((system_clock().monotonic() - began) / std::chrono::milliseconds(1));

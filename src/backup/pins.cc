@@ -1,5 +1,7 @@
 #include "src/backup/pins.h"
 
+#include <algorithm>
+
 #include "src/backup/content.h"
 #include "src/core/manifest.h"
 #include "src/metadata/client_ask.h"
@@ -9,23 +11,31 @@
 namespace kraken::backup {
 namespace {
 
-net::Task<> complete_image(metadata::Client& client, std::string pin) {
+/// Fails if the cluster still lacks a platform or a blob of the image.
+net::Task<> complete_image(Job& job, std::string pin) {
+  metadata::Client& client = job.metadata;
   KR_CO_TRY(const auto name, tasks::ImageName::parse(pin));
   KR_CO_TRY(const auto root, co_await tasks::resolve_image(client, name));
-  if (!root) co_return fail(Code::kNotFound, "the cache does not have it");
+  if (!root) co_return co_await job.note(fmt::format("{} is pinned, but the cluster has no such image", pin));
   const metadata::state::GetReferrersCached query{name.repository, *root};
   KR_CO_TRY(const auto known, co_await ask(client, client.shards().of(name.repository), query, metadata::Read::kLocal));
-  Result<> imported;
-  if (!known.is_cached) imported = co_await tasks::import_pinned(client, name.repository, *root);
-  KR_CO_CHECK(co_await tasks::fetch_pinned(client, name.repository, *root));
-  co_return imported;
+  if (!known.is_cached) {
+    KR_CO_CHECK(co_await metadata::parts_of(client, name.repository, *root));
+    // Some upstreams never list signatures, and that must not make every backup partial.
+    const auto imported = co_await tasks::import_pinned(client, name.repository, *root);
+    if (!imported && imported.error().code == Code::kCancelled) co_return imported;
+    if (!imported)
+      KR_CO_CHECK(co_await job.note(
+          fmt::format("{} is saved with only the signatures that the cluster has: {}", pin, imported.error().detail)));
+  }
+  co_return co_await tasks::fetch_pinned(client, name.repository, *root);
 }
 
-net::Task<> complete_or_note(Job& job, std::string pin) {
-  const auto done = co_await complete_image(job.metadata, pin);
+net::Task<> complete_or_list(Job& job, std::string pin, std::vector<std::string>& incomplete) {
+  const auto done = co_await complete_image(job, pin);
   if (done || done.error().code == Code::kCancelled) co_return done;
-  co_return co_await job.note(
-      fmt::format("the pinned image {} is saved as far as the cluster has it: {}", pin, done.error().detail));
+  incomplete.push_back(pin);
+  co_return co_await job.note(fmt::format("the pinned image {} is incomplete: {}", pin, done.error().detail));
 }
 
 net::Task<Part> without_unpinned(Job& job, Part part, std::set<std::string> pins) {
@@ -72,13 +82,16 @@ void PinnedImages::filter(Records& records) const {
   std::erase_if(records.tags, is_unpinned);
 }
 
-net::Task<> complete_pins(Job& job) {
-  if (job.metadata.options().importer == nullptr) co_return Result<>();
+net::Task<std::vector<std::string>> complete_pins(Job& job) {
+  std::vector<std::string> incomplete;
+  if (job.metadata.options().importer == nullptr) co_return incomplete;
   job.progress = {.phase = "completing pinned images"};
   KR_CO_TRY(const auto pins, co_await tasks::list_pins(job.metadata));
   std::vector<std::string> names(pins.begin(), pins.end());
-  co_return co_await for_each_item(names, kBlobsAtOnce,
-                                   [&job](const std::string& pin) { return complete_or_note(job, pin); });
+  KR_CO_CHECK(co_await for_each_item(names, kBlobsAtOnce,
+                                     [&](const std::string& pin) { return complete_or_list(job, pin, incomplete); }));
+  std::ranges::sort(incomplete);
+  co_return incomplete;
 }
 
 net::Task<Parts> export_with_pins(Job& job, Parts parts) {

@@ -30,8 +30,8 @@ class PinnedImages {
   std::set<std::pair<Repository, Digest>> manifests_;
 };
 
-/// Fetches what the nodes lack of pinned images, as just after `kraken cache pin`. Notes those that stay incomplete.
-net::Task<> complete_pins(Job& job);
+/// Fetches what the nodes lack of pinned images, as just after `kraken cache pin`. Returns those still incomplete.
+net::Task<std::vector<std::string>> complete_pins(Job& job);
 /// Like export_shards, for the repositories without the cached images that are not pinned.
 net::Task<Parts> export_with_pins(Job& job, Parts parts);
 

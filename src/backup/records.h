@@ -203,8 +203,9 @@ struct Summary {
   bool knows_backends = false;               // `depends_on` is recorded, and write-back dates its changes
   std::vector<std::string> depends_on = {};  // backends that may have images which the set lacks
   bool misses_backend = false;  // one of them was unreachable, and may have had images that the cluster never saw
+  bool misses_pins = false;     // the set's `incomplete_pins`
 
-  bool is_partial() const { return missing_blobs > 0 || misses_backend; }
+  bool is_partial() const { return missing_blobs > 0 || misses_backend || misses_pins; }
   void fields(this auto& s, const auto& each) {
     each("id", s.id);
     each("finished_at", s.finished_at);
@@ -219,6 +220,7 @@ struct Summary {
     each("knows_backends", s.knows_backends);
     each("depends_on", s.depends_on);
     each("misses_backend", s.misses_backend);
+    each("misses_pins", s.misses_pins);
   }
 };
 
@@ -248,6 +250,7 @@ struct Set {
   bool has_configured_rules = false;  // which the backup lacks
   Summary summary = {};
   std::vector<PartInfo> parts = {};
+  std::vector<std::string> incomplete_pins = {};  // neither the cluster nor the upstream supplied all of their images
 
   void fields(this auto& s, const auto& each) {
     each("source", s.source);
@@ -258,6 +261,7 @@ struct Set {
     each("has_configured_rules", s.has_configured_rules);
     each("summary", s.summary);
     each("parts", s.parts);
+    each("incomplete_pins", s.incomplete_pins);
   }
 };
 

@@ -75,11 +75,20 @@ class Restore {
                             .copied_bytes = bytes_,
                             .overwritten = catalog.overwritten,
                             .conflicts = catalog.conflicts,
-                            .problems = contents_.damage};
+                            .problems = problems()};
   }
 
  private:
   bool is_partial() const { return !request_.repo.empty() || !request_.as.empty(); }
+
+  std::vector<std::string> problems() const {
+    std::vector<std::string> all = contents_.damage;
+    for (const std::string& pin : set_.incomplete_pins)
+      if (re2::RE2::FullMatch(pin.substr(0, pin.find_first_of(":@")), pattern_))
+        all.push_back(
+            fmt::format("the backup lacks parts of the pinned image {}; only its upstream can add them", pin));
+    return all;
+  }
 
   net::Task<> choose_mode(bool must_be_full) {
     if (must_be_full && is_partial()) co_return fail(Code::kInvalidArgument, "--full excludes --repo and --as");

@@ -27,3 +27,15 @@ def test_a_pinned_image_is_restored_without_its_upstream(kraken: str) -> None:
         site.backup("restore", "--yes")
         assert (app.resolve("v1"), app.resolve(index.cosign_tag), app.referrers(index)) == (index.name, cosign.name, [signature.name])
         assert all(map(app.can_pull, (index, cosign, signature)))
+
+
+def test_a_backup_that_lacks_a_pinned_layer_is_partial(kraken: str) -> None:
+    image = make_image("image")
+    with BackupSite(kraken) as site:
+        site.start().upstream.blobs |= image.blobs | {image.name: image.body}
+        site.upstream.tags["v1"] = image.name
+        site.upstream.refusals[layer_of(image)] = 404
+        site.command("cache", "pin", "upstream/app:v1")
+        assert "upstream/app:v1" in site.refused(1, "create") and site.states() == ["partial"]
+        site.restart(wipe=True)
+        assert "upstream/app:v1" in site.refused(8, "restore", "--yes")
