@@ -49,8 +49,10 @@ class Repair {
     std::set<Digest> digests;
     for (const auto& [digest, row] : rows) digests.insert(digest);
     for (const Node& node : nodes_)
-      if (const auto listed = node.directory.list(prefixes.first, prefixes.second, digests); !listed)
+      if (const auto listed = node.directory.list(prefixes.first, prefixes.second, digests); !listed) {
         listener_.warn(listed.error().detail);
+        report.has_listed_all = false;
+      }
     for (const Digest& digest : digests) {
       const BlobRow* row = rows.contains(digest) ? &rows.at(digest) : nullptr;
       if (row == nullptr || row->readable()) check(examine({digest, row, is_read, row != nullptr ? row->size : 0}));

@@ -62,8 +62,9 @@ struct Report {
   std::uint32_t shards = 0, shards_read = 0;
   std::uint64_t damaged = 0, repaired = 0;  // copies
   std::uint64_t lost = 0;                   // blobs
+  bool has_listed_all = true;               // directories
 
-  bool is_whole() const { return repaired == damaged && lost == 0 && shards_read == shards; }
+  bool is_whole() const { return repaired == damaged && lost == 0 && shards_read == shards && has_listed_all; }
 };
 
 /// An error means that nothing was changed.

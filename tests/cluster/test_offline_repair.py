@@ -138,3 +138,11 @@ def test_a_killed_repair_leaves_no_wrong_file(cluster):
             process.kill()
         assert {(node, digest) for digest in cluster.blobs if node.has_file(digest)} <= cluster.intact() and not cluster.foreign_files()
     assert cluster.repair("--apply")[0] == 0 and cluster.intact() == whole and not node.find("blobs/.repair")
+
+
+def test_a_directory_that_cannot_be_listed_is_no_success(cluster):
+    assert cluster.repair()[0] == 0
+    directory = Path(cluster.nodes[0].blob_file("sha256:" + "0" * 64)).parent
+    directory.parent.mkdir(parents=True, exist_ok=True)
+    directory.touch()
+    assert cluster.repair()[0] == 6
