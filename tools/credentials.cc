@@ -183,7 +183,7 @@ std::optional<Login> saved_login(std::string_view host, std::uint16_t port) {
 }
 
 std::optional<Login> login_for(const client::Target& target) {
-  if (std::getenv("KRAKEN_CERT") != nullptr || target.scheme == client::Scheme::kHttp) return std::nullopt;
+  if (!variable_or_empty("KRAKEN_CERT").empty() || target.scheme == client::Scheme::kHttp) return std::nullopt;
   return saved_login(target.host, target.port);
 }
 

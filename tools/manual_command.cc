@@ -152,9 +152,8 @@ class Reference {
  private:
   using Command = std::pair<const CLI::App*, std::string>;  // with its path
 
-  static constexpr std::string_view kForInstallers[] = {"kraken config zone",  "kraken runtime wait",
-                                                        "kraken rollout next", "kraken rollout check",
-                                                        "kraken cert init",    "kraken cert ensure"};
+  static constexpr std::string_view kForInstallers[] = {
+      "kraken config zone", "kraken runtime wait", "kraken rollout next", "kraken cert init", "kraken cert ensure"};
   static constexpr std::string_view kTableHead = "\n| Argument | Description |\n|---|---|\n";
   static constexpr std::size_t kCommonUsesMin = 20;
 

@@ -123,6 +123,13 @@ def test_remove_leaves_a_file_that_others_changed(host):
     assert host.read(CONFIG) == edited and not (host.root / HOSTS).exists()
 
 
+def test_a_file_that_cannot_be_restored_is_a_failure(host):
+    host.run("configure --yes --runtime containerd --registry docker.io")
+    host.write(HOSTS, host.read(HOSTS) + "# edited\n")
+    for command in ("configure --yes", "check"):
+        assert f"/{HOSTS} was changed by another program" in host.run(f"{command} --runtime containerd --registry quay.io", code=1)
+
+
 def test_a_refusal_changes_nothing(host):
     host.write("etc/docker/daemon.json", "{,}")
     host.write(CONFIG, f'{WITH_PATH}[plugins."{V2}".registry.mirrors."docker.io"]\nendpoint = ["https://old"]\n')

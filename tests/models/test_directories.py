@@ -133,9 +133,10 @@ def test_too_many_files_are_refused_before_any_is_sent(site: Site, tmp_path: Pat
 def test_small_files_come_in_batches(kraken: str, tmp_path: Path) -> None:
     files = {f"{i:03}": random_bytes(20_000 if i < 297 else 100_000, i) for i in range(300)}
     with Site(kraken, nodes=1, agents=1) as site:
-        site.start().must("push", write_tree(tmp_path / "in", files), "/hf/own/small")  # not in the bucket, so never evicted
+        site.eviction = {"idle": "1h"}  # so that the node has every file
+        site.start().must("push", write_tree(tmp_path / "in", files), "/team-a/small")
         before = site.nodes[0].metric("kr_http_requests_total")
-        site.must("pull", f"{site.agents[0].host}/hf/own/small", "--to", str(tmp_path / "out"))
+        site.must("pull", f"{site.agents[0].host}/team-a/small", "--to", str(tmp_path / "out"))
         assert read_tree(tmp_path / "out") == files
         assert site.nodes[0].metric("kr_http_requests_total") - before < 100
 

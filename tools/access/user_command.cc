@@ -45,11 +45,10 @@ int make_line(const Words& words, Output /*output*/) {
 Result<api::Saved> put_user(const Words& words) {
   const AdminSession cluster(words.host);
   KR_CHECK(cluster.connect(api::kPermissions.put_user.ports));  // the list is also served on another port
-  if (!words.replace) {                                         // before the prompt; the node decides a race
-    KR_TRY(const api::Directory directory, cluster.call(api::kPermissions.list()));
-    if (std::ranges::count(directory.users, words.name, &api::Directory::User::name) > 0)
-      return fail(Code::kConflict, "user {} exists; pass --replace to change their password", words.name);
-  }
+  // Also with --replace: without a CA this is plain HTTP, which a node with TLS must refuse before it gets the hash.
+  KR_TRY(const api::Directory directory, cluster.call(api::kPermissions.list()));
+  if (!words.replace && std::ranges::count(directory.users, words.name, &api::Directory::User::name) > 0)
+    return fail(Code::kConflict, "user {} exists; pass --replace to change their password", words.name);
   KR_TRY(const std::string password, read_new_password());
   KR_TRY(const std::string line, access::line_of(words.name, password));
   return cluster.call(api::kPermissions.put_user({words.name, words.replace}, line.substr(words.name.size() + 1)));
@@ -120,6 +119,8 @@ Result<int> set_disabled(const std::shared_ptr<Words>& words, bool disables, con
   }
   const auto& route = disables ? api::kTeams.disable : api::kTeams.enable;
   KR_TRY(const auto applied, cluster.call(route({words->name, words->unknown})));
+  if (applied.subjects.empty() && !applied.warning.empty() && !words->unknown)  // a node of 0.6.0 only warns
+    return fail(Code::kNotFound, "{}; pass --unknown if the name is right", printable(applied.warning));
   std::string text;
   for (const std::string& subject : applied.subjects.empty() ? teams::Names{words->name} : applied.subjects)
     text += printable(subject) + (disables ? " is disabled\n" : " is enabled\n");
