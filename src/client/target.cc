@@ -51,6 +51,11 @@ Error error_of(int status, std::string_view body, std::string_view what) {
               fmt::format("{}: {} ({}){}", what, first["message"].get<std::string>(), status, remedy)};
     }
   }
+  // A node says in one line what it waits for, with the remedy at the end.
+  constexpr std::size_t kLineBytesMax = 1000;
+  const std::string_view line = body.substr(0, body.find_last_not_of("\r\n") + 1);
+  if (status == 503 && !line.empty() && line.size() <= kLineBytesMax && !line.contains('\n'))
+    return {Code::kUnavailable, fmt::format("{}: HTTP 503: {}", what, line)};
   Error error = http::error_from(status, body, what);
   error.detail += remedy;
   return error;

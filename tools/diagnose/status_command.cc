@@ -320,7 +320,8 @@ int show(const Words& words, Output output) {
   if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
   const auto status = cluster.status();
   if (!status) {
-    if (exit_code_of(status.error()) != kExitUnavailable) return report(status.error());
+    if (exit_code_of(status.error()) != kExitUnavailable || status.error().detail.contains(": HTTP 503: "))
+      return report(status.error());
     return report(
         status.error(),
         fmt::format("cannot reach a node at {}:{} (check that `kraken node` is running and binds that address)",

@@ -182,6 +182,19 @@ void explain_quorum_loss(Problems& all, const ClusterStatus& status) {
   });
 }
 
+/// The members refuse a node on an empty disk. Its own problems only quote them.
+void explain_empty_disk(Problems& all, const std::string& label) {
+  const std::string remedy = "kraken repair replace " + label;
+  const auto cause = std::ranges::find_if(all, [&](const Problem& one) {
+    return one.code == "refused" && one.subject == label && one.text.ends_with(remedy);
+  });
+  if (cause == all.end()) return;
+  cause->next = remedy;
+  std::erase_if(all, [&](const Problem& one) {
+    return one.node == label && (one.code == "refused" || one.code == "not_ready") && one.text.contains(remedy);
+  });
+}
+
 void add_backlog(Problem& problem, const std::vector<BackendStatus>& backends) {
   for (const BackendStatus& backend : backends)
     if (problem.subject == backend.name && backend.waiting > 0)
@@ -266,6 +279,8 @@ Problems problems_of(const ClusterStatus& status) {
     if (problem.code == "backend") add_backlog(problem, status.backends);
   }
   explain_quorum_loss(all, status);
+  for (const NodeStatus& node : status.nodes)
+    if (is_guest(node, status.nodes)) explain_empty_disk(all, node.label);
   return ranked(std::move(all));
 }
 
