@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "config/host.h"
+#include "src/api/registry.h"
 #include "src/net/dial.h"
 #include "tools/access/sso.h"
 
@@ -59,8 +60,10 @@ Result<Reply> Caller::send(http::ClientRequest request, const std::function<net:
     if (!reply) reply.error() = target.explain(reply.error());
     return reply;
   };
-  if (!login_ || config::likeness(login_->host, request.host) != config::Likeness::kSame) {
+  if (!login_ || login_host_ != request.host) {
     login_ = login_for(target);
+    if (!login_) login_ = login_of_cluster(target);
+    login_host_ = request.host;
     login_tls_ = nullptr;
   }
   if (login_) {
@@ -84,6 +87,27 @@ Result<Reply> Caller::send(http::ClientRequest request, const std::function<net:
   request.is_to_member = true;
   request.may_be_plain = target.may_fall_back();
   return run(std::move(request));
+}
+
+std::optional<Login> Caller::login_of_cluster(const Target& target) {
+  const std::string address = config::host_with_port(target.host, target.port);
+  if (target.scheme == client::Scheme::kHttp || strangers_.contains(address)) return std::nullopt;
+  for (const Login& login : logins_for_other_nodes()) {
+    const auto tls = tls_for(login);
+    if (!tls) continue;
+    http::ClientRequest probe;
+    probe.host = target.host;
+    probe.port = target.port;
+    probe.target = api::kProbes.health.path;
+    probe.tls = *tls;
+    probe.timeout = std::chrono::seconds(5);
+    const auto reply = call(std::move(probe));
+    if (reply) return login;
+    if (reply.error().code != Code::kDenied && !reply.error().detail.contains("TLS handshake: "))
+      return std::nullopt;  // it may come back
+  }
+  strangers_.insert(address);
+  return std::nullopt;
 }
 
 Result<> Caller::accepts(const Target& target, Duration timeout) {

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "http/client.h"
@@ -26,13 +27,15 @@ struct Reply {
 
 class Caller {
  public:
-  /// Presents the saved login to its host, unless KRAKEN_CERT is set, and a certificate to all others (credentials.h).
+  /// Presents the saved login to its cluster, unless KRAKEN_CERT is set, and a certificate to all others (credentials.h).
   explicit Caller(net::Servers servers);
   Caller() : Caller(net::Servers::kNamed) {}
   /// For all further requests, also to the cluster's other nodes. find_asked passes on what the user wrote.
   void use(client::Scheme scheme);
   /// Whether something listens there.
   Result<> accepts(const Target& target, Duration timeout);
+  /// A login that was saved for another node of the target's cluster.
+  std::optional<Login> login_of_cluster(const Target& target);
   /// Any status is a success. A body of more than 64 MB is kTooLarge.
   Result<Reply> call(http::ClientRequest request);
   /// GET; a status other than 200 is an error that carries the server's sentence.
@@ -46,6 +49,8 @@ class Caller {
   const net::Servers servers_;
   client::Scheme scheme_ = client::Scheme::kAny;
   std::optional<Login> login_;
+  std::string login_host_;  // that login_ is presented to
+  std::set<std::string> strangers_;  // addresses for which login_of_cluster has found none
   std::shared_ptr<const net::TlsClient> login_tls_;
   std::optional<std::string> login_ca_;  // outlasts login_: the cluster's other nodes have TLS too
   std::map<std::string, std::shared_ptr<const net::TlsClient>> tls_;  // by address, for requests without a login

@@ -187,6 +187,13 @@ std::optional<Login> login_for(const client::Target& target) {
   return saved_login(target.host, target.port);
 }
 
+std::vector<Login> logins_for_other_nodes() {
+  std::vector<Login> logins = saved_logins();
+  std::erase_if(logins, [](const Login& login) { return server_name_under(login.ca).empty(); });
+  if (!logins.empty() && !cli_tls().client.key.path.empty()) logins.clear();
+  return logins;
+}
+
 Result<std::string> save_login(const Login& login, bool is_new) {
   std::vector<Login> logins = saved_logins();
   const auto is_replaced = [&](const Login& old) {

@@ -36,6 +36,9 @@ std::vector<Login> saved_logins();
 std::optional<Login> saved_login(std::string_view host, std::uint16_t port);
 /// The saved login that a command presents there: none with KRAKEN_CERT, or for http://.
 std::optional<Login> login_for(const client::Target& target);
+/// The logins that a command may present to another host, if their CA verifies it as a node: those under a cluster's
+/// own CA. None if the command has a certificate.
+std::vector<Login> logins_for_other_nodes();
 /// Replaces the cluster's login; a new one also becomes the latest. Returns the path of the file, which only its owner
 /// can read. REQUIRES: lock_login.
 Result<std::string> save_login(const Login& login, bool is_new);

@@ -85,8 +85,8 @@ void add_login(CLI::App& app, Invocation& invocation) {
   login->add_option("--token", arguments->token, "Confirm the cluster's CA by this join token, which is not sent")
       ->envname("KRAKEN_TOKEN");
   login->footer(
-      "Example:\n  kraken login alice --host 10.0.0.1:5000\n\nThe password is sent only to that host, and only "
-      "over TLS with a trusted CA.");
+      "Example:\n  kraken login alice --host 10.0.0.1:5000\n\nThe password is sent only to that host and its "
+      "cluster's nodes, over TLS with a trusted CA.");
   login->callback([&invocation, arguments] {
     if (!arguments->sso && arguments->user.empty())
       throw CLI::ValidationError("login", "specify a user name, or --sso");

@@ -171,7 +171,12 @@ int replace(const Words& words) {
   if (words.label.empty())
     return report(Error{Code::kInvalidArgument, "missing node label; run `kraken repair replace LABEL`"}, "repair"),
            kExitUsage;
-  const auto done = AdminSession(words.blobs.host).call(api::kRing.replace({words.label}));
+  AdminSession cluster(words.blobs.host);
+  auto done = cluster.call(api::kRing.replace({words.label}));
+  // The empty node cannot check a password. status() then turns to a member.
+  if (const std::string asked = cluster.node.host;
+      !done && done.error().code == Code::kUnavailable && cluster.status() && cluster.node.host != asked)
+    done = cluster.call(api::kRing.replace({words.label}));
   if (!done) return report(done.error(), "repair");
   fmt::print("{}", *done);
   return kExitOk;

@@ -3,6 +3,7 @@
 #include "config/host.h"
 #include "tools/access/docker_credentials.h"
 #include "tools/access/sso.h"
+#include "tools/caller.h"
 #include "tools/ports.h"
 
 namespace kraken::tools {
@@ -20,6 +21,11 @@ Result<std::unique_ptr<client::Registry>> connect_registry(client::Target target
     // As the runtime does: the agent takes plain HTTP on loopback, and its CA may be for root alone.
     if (login && login->ca.empty() && target.may_fall_back() && target.port == Ports().agent)
       target.scheme = Scheme::kHttp;
+  }
+  if (!login) {
+    credentials.is_login_local = false;
+    login = Caller().login_of_cluster(target);
+    if (login) KR_CHECK(refresh(*login));
   }
   KR_TRY(credentials.tls, tls_to(target, servers, login ? std::optional(login->ca) : std::nullopt));
   if (login && target.scheme != Scheme::kHttp) {

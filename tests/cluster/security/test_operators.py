@@ -1,6 +1,7 @@
 """The CLI, the web page and the audit log of a secured cluster."""
 
 import os
+import shutil
 import signal
 import ssl
 import subprocess
@@ -49,6 +50,23 @@ def test_logging_in_to_the_cli_and_the_page(site: Site, tmp_path: Path) -> None:
     page = request("GET", site.node.host, 14002, "/", headers={"Accept": "text/html"}, tls=site.no_certificate)
     assert page.headers["WWW-Authenticate"].startswith("Basic ")
     assert request("POST", site.node.host, 14002, "/gc", headers=basic("alice") | {"Origin": "https://other.example"}).status == 403
+
+
+@pytest.mark.cluster(nodes=3, agents=0)
+def test_a_login_serves_for_every_node(site: Site, tmp_path: Path) -> None:
+    def cli(*words: str, stdin: str = "") -> int:
+        return subprocess.run([site.kraken, *words], env={"HOME": str(tmp_path)}, input=stdin, text=True, check=False).returncode
+
+    site.must("grant", "user:alice", "admin", "**")
+    assert cli("login", "alice", "--host", site.node.host, "--ca", site.ca, stdin=PASSWORD) == 0
+    assert cli("status", "--host", site.nodes[1].host) == cli("canary", "--push", site.nodes[2].host, "--repository", "team-a/canary") == 0
+
+    site.node.kill()
+    for directory in ("metadata", "blobs"):
+        shutil.rmtree(f"{site.node.folder}/{directory}")
+    site.node.start()
+    wait_for(lambda: "next: kraken repair replace origin0" in site.cli("status", "--host", site.nodes[1].host).stdout, 30, "the remedy is named")
+    assert cli("repair", "replace", "origin0") == 0
 
 
 def test_commands_report_only_what_is_true(site: Site) -> None:
