@@ -183,8 +183,15 @@ std::optional<Login> saved_login(std::string_view host, std::uint16_t port) {
 }
 
 std::optional<Login> login_for(const client::Target& target) {
-  if (std::getenv("KRAKEN_CERT") != nullptr || target.scheme == client::Scheme::kHttp) return std::nullopt;
+  if (!variable_or_empty("KRAKEN_CERT").empty() || target.scheme == client::Scheme::kHttp) return std::nullopt;
   return saved_login(target.host, target.port);
+}
+
+std::vector<Login> logins_for_other_nodes() {
+  std::vector<Login> logins = saved_logins();
+  std::erase_if(logins, [](const Login& login) { return server_name_under(login.ca).empty(); });
+  if (!logins.empty() && !cli_tls().client.key.path.empty()) logins.clear();
+  return logins;
 }
 
 Result<std::string> save_login(const Login& login, bool is_new) {
