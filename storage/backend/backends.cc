@@ -41,7 +41,7 @@ struct Backends::Entry {
     if (name.starts_with(kUpstreamSelector)) {
       if (hosts.empty() || !name.starts_with(selector())) return false;
       name.remove_prefix(name.find('/') + 1);
-    } else if (needs_selector) {
+    } else if (needs_selector || (place != nullptr && !name.starts_with(place->strip_prefix))) {
       return false;
     }
     return re2::RE2::PartialMatch(re2::StringPiece(name.data(), name.size()), *pattern);
