@@ -40,17 +40,23 @@ Result<> check_bucket_of(const config::Backend& entry) {
   return {};
 }
 
-std::vector<std::string> secret_files_of(const config::NodeConfig& node) {
-  std::vector<std::string> files;
+struct SecretFile {
+  std::string_view key;
+  std::string path;
+};
+
+std::vector<SecretFile> secret_files_of(const config::NodeConfig& node) {
+  std::vector<SecretFile> files;
   const auto add = [&files](const auto& settings) {
-    if constexpr (requires { settings.password_file; }) files.push_back(settings.password_file);
-    if constexpr (requires { settings.token_file; }) files.push_back(settings.token_file);
-    if constexpr (requires { settings.delegation_token; }) files.push_back(settings.delegation_token);
+    if constexpr (requires { settings.password_file; }) files.push_back({"password_file", settings.password_file});
+    if constexpr (requires { settings.token_file; }) files.push_back({"token_file", settings.token_file});
+    if constexpr (requires { settings.delegation_token; })
+      files.push_back({"delegation_token", settings.delegation_token});
   };
   for (const config::Backend* entry : backend_entries_of(node)) std::visit(add, entry->settings);
   for (const auto* list : {&node.remotes, &node.build_index.remotes})
-    for (const config::Remote& remote : *list) files.push_back(remote.server.password_file);
-  for (const config::Issuer& issuer : node.access.issuers) files.push_back(issuer.token_file);
+    for (const config::Remote& remote : *list) files.push_back({"password_file", remote.server.password_file});
+  for (const config::Issuer& issuer : node.access.issuers) files.push_back({"token_file", issuer.token_file});
   return files;
 }
 
@@ -98,8 +104,8 @@ Result<> check_node_files(const config::NodeConfig& config) {
   note("access.audit.file", check_audit_log(config));
   if (!config.tls.is_generated) note("tls", check_tls_files(config.tls, "node"));
   for (const config::Backend* entry : backend_entries_of(config)) note(entry->name, check_bucket_of(*entry));
-  for (const std::string& file : secret_files_of(config))
-    if (::access(file.c_str(), R_OK) == 0) note("", read_secret(file));
+  for (const SecretFile& file : secret_files_of(config))
+    if (::access(file.path.c_str(), R_OK) == 0) note(file.key, read_secret(file.path));
   if (errors.empty()) return {};
   return fail(Code::kInvalidArgument, "{}", fmt::join(errors, "\n"));
 }

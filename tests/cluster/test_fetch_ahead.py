@@ -43,7 +43,7 @@ def test_only_layers_that_the_client_will_read_are_fetched_ahead(kraken):
 
 
 def test_a_tenth_of_the_cache_is_fetched_ahead_of_the_client(kraken):
-    with Production(kraken, agents=1, agent_yaml="  size: 10000000\n") as site:
+    with Production(kraken, agents=1, agent_yaml="  size: 10000000B\n") as site:
         upstream, (agent,) = site.start().upstream, site.agents
         layers = [random_bytes(size, at) for at, size in enumerate((400_000, 400_000, 2_000_000, 400_000, 400_000, 400_000))]
         upstream.image("v1", layers)

@@ -193,10 +193,10 @@ def test_a_blocked_index_stops_everywhere_and_is_found(kraken):
         for answer in [push_index(), *(one.pull_manifest("app", name) for one in (node, agent, idle) for name in ("v1", "amd64", platform))]:
             assert answer.status == 403 and b"backdoor" in answer.body, answer
         assert "backdoor" in cluster.run("preheat", "start", "app:v1").stdout and cluster.run("unblock", platform).returncode != 0
-        assert [Blob.first_bytes(peer, one, "") for one in (node, agent)] == [content[:100]] * 2
+        assert [Blob.first_bytes(peer, one, "", is_plain=True) for one in (node, agent)] == [content[:100]] * 2
         assert sorted(json.loads(cluster.run("where", layer, "-o", "json").stdout)["tags"]) == ["app:amd64", "app:v1"]
 
-        assert cluster.run("block", layer, "--reason", "backdoor").returncode == 0 and Blob.first_bytes(peer, node, "") == b""
+        assert cluster.run("block", layer, "--reason", "backdoor").returncode == 0 and Blob.first_bytes(peer, node, "", is_plain=True) == b""
         node.stop()
         (policy,) = Path(agent.folder).rglob("_policy")
         for stored, status, reason in ((policy.read_text(), 403, b"backdoor"), ("{", 503, b"node")):
@@ -205,7 +205,7 @@ def test_a_blocked_index_stops_everywhere_and_is_found(kraken):
             agent.start()
             wait_for(lambda: answers(agent.host, 16002, "/livez") and answers(agent.host, 16000, "/v2/"), 30, "the agent listens")
             answer = agent.registry("GET", f"/v2/other/blobs/{layer}")
-            assert answer.status == status and reason in answer.body and Blob.first_bytes(peer, agent, "") == b"", answer
+            assert answer.status == status and reason in answer.body and Blob.first_bytes(peer, agent, "", is_plain=True) == b"", answer
         idle.stop()
         cluster.wait_ready([node.start(), agent])
         wait_for(lambda: node.status()["agents"], 40, "the agent has reported")

@@ -133,14 +133,17 @@ class TestFs {
 void add_testfs_routes(http::Router& router, fs::path root, net::FilePool& pool) {
   auto files = std::make_shared<TestFs>(std::move(root), pool);
   using http::Method;
-  router.add(Method::kGet, "/health", [](http::Exchange& exchange) { return exchange.reply(200, {}, "OK\n"); });
-  router.add(Method::kHead, "/files/<path...>", [files](http::Exchange& exchange) { return files->head(exchange); });
-  router.add(Method::kGet, "/files/<path...>", [files](http::Exchange& exchange) { return files->get(exchange); });
-  router.add(Method::kPost, "/files/<path...>", [files](http::Exchange& exchange) { return files->post(exchange); });
-  router.add(Method::kDelete, "/files/<path...>", [files](http::Exchange& exchange) { return files->remove(exchange); });
-  router.add(Method::kGet, "/list/<path...>", [files](http::Exchange& exchange) { return files->list(exchange, exchange.param(0)); });
-  router.add(Method::kGet, "/list", [files](http::Exchange& exchange) { return files->list(exchange, ""); });
-  router.add(Method::kGet, "/list/", [files](http::Exchange& exchange) { return files->list(exchange, ""); });
+  const auto add = [&router](Method method, std::string_view path, http::Handler handler) {
+    router.add({method, path, http::Port::kRegistryPort, http::Need::nothing(), http::Action::kShow, http::Api::kUber}, std::move(handler));
+  };
+  add(Method::kGet, "/health", [](http::Exchange& exchange) { return exchange.reply(200, {}, "OK\n"); });
+  add(Method::kHead, "/files/<path...>", [files](http::Exchange& exchange) { return files->head(exchange); });
+  add(Method::kGet, "/files/<path...>", [files](http::Exchange& exchange) { return files->get(exchange); });
+  add(Method::kPost, "/files/<path...>", [files](http::Exchange& exchange) { return files->post(exchange); });
+  add(Method::kDelete, "/files/<path...>", [files](http::Exchange& exchange) { return files->remove(exchange); });
+  add(Method::kGet, "/list/<path...>", [files](http::Exchange& exchange) { return files->list(exchange, exchange.param(0)); });
+  add(Method::kGet, "/list", [files](http::Exchange& exchange) { return files->list(exchange, ""); });
+  add(Method::kGet, "/list/", [files](http::Exchange& exchange) { return files->list(exchange, ""); });
 }
 
 }  // namespace kraken::tools
