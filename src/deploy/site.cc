@@ -283,7 +283,7 @@ bool has_own_setting(const Site& site, const std::string& pointer) {
   const std::string text = file::read_all(site.text("NODE_CONFIG"), 1 << 30).value_or("");
   const auto own = nlohmann::json::parse(config::yaml_as_json(text).value_or("null"));
   const nlohmann::json::json_pointer path(pointer);
-  return own.contains(path) && !own.at(path).is_null() && own.at(path) != "";
+  return own.contains(path) && !own.at(path).is_null() && own.at(path) != nlohmann::json("");
 }
 
 Result<> check_security(const Site& site) {

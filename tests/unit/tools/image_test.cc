@@ -28,6 +28,7 @@ class ImageTest : public http::ServerTest {
     router.add(Method::kPost, "/v2/library/app/blobs/uploads/", [](http::Exchange& exchange) { return exchange.reply(202, {{"Location", "/v2/library/app/blobs/uploads/1?state=x"}}, ""); });
     router.add(Method::kPut, "/v2/library/app/blobs/uploads/<id>", [this](http::Exchange& exchange) { return take_blob(exchange); });
     router.add(Method::kPut, "/v2/library/app/manifests/<reference>", [this](http::Exchange& exchange) { return take_manifest(exchange); });
+    router.add(Method::kHead, "/v2/library/app/manifests/<reference>", [this](http::Exchange& exchange) { return exchange.reply(exchange.param(0) == reference_ ? 200 : 404); });
     router.add(Method::kGet, "/v2/library/app/manifests/<reference>", [this](http::Exchange& exchange) { return give_manifest(exchange); });
     serve();
   }

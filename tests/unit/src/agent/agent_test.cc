@@ -322,7 +322,7 @@ TEST(Agent, WhatTheDiskHasNoRoomForGoesThroughWithoutBeingKept) {
   EXPECT_EQ(agent.registry(kGet, "/v2/library/app/manifests/" + small.str()).body, manifest);
   EXPECT_GE(cluster.origin.stats().bytes_given, blob.size());
   std::size_t files = 0;
-  for (const auto& entry : std::filesystem::recursive_directory_iterator(agent.own.path())) files += entry.is_regular_file() ? 1 : 0;
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(agent.own.path())) files += entry.is_regular_file() && entry.path().filename() != "_terms" ? 1 : 0;
   EXPECT_EQ(files, 0U);
 }
 

@@ -134,7 +134,7 @@ TEST_F(HttpFilesTest, AnAddressNeedsOnePlaceForTheDigest) {
     EXPECT_NE(errors, "") << url;
     EXPECT_THAT(errors, Not(HasSubstr("hidden")));
   }
-  for (const char* url : {"http://%s/x", "http://h:port/%s?key=hidden"}) {
+  for (const char* url : {"http://%s/x", "https://h:port/%s?key=hidden"}) {
     const auto refused = made(url);
     ASSERT_FALSE(refused) << url;
     EXPECT_THAT(refused.error().detail, Not(HasSubstr("hidden")));
