@@ -76,15 +76,19 @@ def test_released_agents_exchange_pieces_with_new_ones_and_hold_up_the_rollout(k
             process.stop()
             site.wait_ready([process.start()])
 
-        upgrade(node)
-        upgrade(new)
-        for seeder, downloader in (site.agents, reversed(site.agents)):
+        def gets_pieces(downloader, seeder):
+            """The node has the image too, and may deliver all of it before the first connection to the seeder is up."""
             image = push(site, "team-a/app", 4 * MB, 4 * MB)
             pull(seeder, image)
             layers = seeder.pull_manifest(*image).json()["layers"]
             wait_for(partial(is_listed, site, seeder, layers[-1]["digest"]), 30, "the tracker lists the seeder")
             pull(downloader, image)
-            assert downloader.metric("kr_p2p_received_bytes_total", **{"from": "peer"}) > 0
+            return downloader.metric("kr_p2p_received_bytes_total", **{"from": "peer"}) > 0
+
+        upgrade(node)
+        upgrade(new)
+        for downloader, seeder in ((new, old), (old, new)):
+            assert any(gets_pieces(downloader, seeder) for _ in range(4)), downloader.name
         assert not any(one.metric("kr_p2p_protocol_violations_total") or one.metric("kraken_p2p_denied_total") for one in site.agents)
 
         assert old.api("POST", "/x/heartbeat").status == 200
