@@ -23,7 +23,7 @@ int write_whole(int fd, std::string_view bytes) {
   return 0;
 }
 
-/// The stream's lock guards it. Never freed, because streams are flushed after static objects are destroyed.
+/// The stream's lock guards it. Never destroyed, because streams are flushed after static objects are destroyed.
 struct EscapedStream {
   int fd;
   std::string pending = {};
@@ -37,9 +37,9 @@ ssize_t write_escaped(void* cookie, const char* bytes, std::size_t size) {
   return 0;
 }
 
-void replace_stream(std::FILE*& stream, int fd) {
+void replace_stream(std::FILE*& stream, EscapedStream* state) {
   const cookie_io_functions_t functions{.read = nullptr, .write = write_escaped, .seek = nullptr, .close = nullptr};
-  if (std::FILE* const escaped = ::fopencookie(new EscapedStream{fd}, "w", functions)) stream = escaped;
+  if (std::FILE* const escaped = ::fopencookie(state, "w", functions)) stream = escaped;
 }
 
 /// The length of the UTF-8 sequence that has begun at the end of `text`, or 0.
@@ -55,8 +55,9 @@ std::size_t unfinished_bytes(std::string_view text) {
 
 void escape_output() {
   static std::array<char, 1 << 20> buffer;
-  replace_stream(stdout, STDOUT_FILENO);
-  replace_stream(stderr, STDERR_FILENO);
+  [[clang::no_destroy]] static EscapedStream output{STDOUT_FILENO}, errors{STDERR_FILENO};
+  replace_stream(stdout, &output);
+  replace_stream(stderr, &errors);
   std::setvbuf(stdout, buffer.data(), ::isatty(STDOUT_FILENO) != 0 ? _IOLBF : _IOFBF, buffer.size());
   std::setvbuf(stderr, nullptr, _IONBF, 0);
 }

@@ -64,7 +64,10 @@ def try_routes(
                 connection = site.connect(identity.tls or site.no_certificate, port, process)
             body = json.dumps({"digests": [target.digest], "content_max": 1 << 20}) if route.method == "POST" and route.action == "read blob" else target.body if route.method == "PUT" else None
             connection.request(route.method, target.of(route), body, identity.headers | origin)
-            response = connection.getresponse()
+            try:
+                response = connection.getresponse()
+            except ConnectionError as error:
+                raise AssertionError(f"{process.name} did not answer {route}: {process.log_text()[-3000:]}") from error
             yield route, Answer(response.status, response.headers, response.read())
         assert connection is not None
         connection.close()
