@@ -1,5 +1,4 @@
 # Kraken: one binary, `kraken`, and the tests and benchmarks around it.
-# The tree is the architecture: every folder is one static library (consensus/group has its formats in a second), and its DEPS are the edges that docs/design/architecture.md allows.
 cmake_minimum_required(VERSION 3.25)
 project(kraken VERSION 0.7.0 LANGUAGES CXX)
 
@@ -13,14 +12,11 @@ include(unit_test)
 
 enable_testing()
 
-foreach(folder IN ITEMS
-    src/base src/core src/ring config src/net http src/api
-    consensus/raft storage/kv consensus/group src/metadata
-    storage/backend storage/blob src/content src/blobs src/jobs src/tasks src/migrations src/p2p src/registry
-    src/access src/remotes src/backup src/proxy src/origin src/tracker src/build_index src/unpack src/agent src/admin src/preheat src/teams src/console src/node
-    src/artifact src/hub src/hub/import src/client src/deploy src/inspect src/offline_repair src/runtime src/doctor tools)
+foreach(folder IN ITEMS config http storage/kv storage/backend storage/blob consensus/raft consensus/group)
   add_subdirectory(${folder})
 endforeach()
+kraken_add_directories(${CMAKE_SOURCE_DIR}/src)
+add_subdirectory(tools)
 if(TARGET GTest::gmock)
   add_subdirectory(bench)
   add_subdirectory(tests)

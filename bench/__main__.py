@@ -14,8 +14,8 @@ from bench.figure import Figure
 from bench.host import identity
 from bench.report import Report
 from bench.suites import BENCHMARKS
-from tests.harness import ROOT
-from tests.harness.prerequisites import MissingPrerequisite
+from tests.support.harness import ROOT
+from tests.support.harness.prerequisites import MissingPrerequisite
 
 
 def positive(text: str) -> int:

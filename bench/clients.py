@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-from tests.harness import Agent, Node, Process
+from tests.support.harness import Agent, Node, Process
 
 Result = dict[str, Any]
 

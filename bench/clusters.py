@@ -4,8 +4,8 @@ import contextlib
 import hashlib
 from collections.abc import Iterable, Sequence
 
-from tests.harness import UNREACHABLE, Agent, Cluster, Node, wait_for, wait_until_leaders_rest
-from tests.harness.netns import Place
+from tests.support.harness import UNREACHABLE, Agent, Cluster, Node, wait_for, wait_until_leaders_rest
+from tests.support.harness.netns import Place
 
 SHARDS = 128
 REPOSITORIES = [f"bench/r{index}" for index in range(SHARDS)]
@@ -14,7 +14,7 @@ PLAIN_HTTP = "tls: {server: {disabled: true}}\n"  # must be explicit outside loo
 
 
 def shard_of(repository: str) -> int:
-    """Mirrors src/metadata/state/shards.h. Shard 0 is the system group."""
+    """Mirrors src/node/metadata/state/shards.h. Shard 0 is the system group."""
     return int.from_bytes(hashlib.sha256(repository.encode()).digest()[:2], "big") * SHARDS // 65536 + 1
 
 

@@ -12,8 +12,8 @@ from typing import Any, TypeVar
 
 from bench.clients import Clients
 from bench.figure import Figure
-from tests.harness import Cluster
-from tests.harness.released import released_binary
+from tests.support.harness import Cluster
+from tests.support.harness.released import released_binary
 
 Resource = TypeVar("Resource")
 

@@ -1,11 +1,11 @@
 // Gives a stopped node the rows of cached images whose own five blobs were evicted long ago. They share one base layer.
-// tests/cluster/test_growth.py compares these rows with those of a real pull.
+// tests/process/mirror/test_growth.py compares these rows with those of a real pull.
 //   fill_cache --images 1000000 --repositories 20000 --base sha256:... node0/metadata
 #include <CLI/CLI.hpp>
 
 #include "src/core/manifest.h"
-#include "src/metadata/state/shards.h"
-#include "src/metadata/state/tables.h"
+#include "src/node/metadata/state/shards.h"
+#include "src/node/metadata/state/tables.h"
 #include "storage/kv/rocksdb/open.h"
 
 namespace {

@@ -7,8 +7,8 @@
 #include <future>
 
 #include "src/core/manifest.h"
-#include "src/metadata/state/machine.h"
-#include "src/ring/ring.h"
+#include "src/core/ring/ring.h"
+#include "src/node/metadata/state/machine.h"
 #include "storage/blob/store.h"
 #include "storage/kv/memory/memory_store.h"
 #include "storage/kv/rocksdb/open.h"

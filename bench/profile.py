@@ -13,7 +13,7 @@ from pathlib import Path
 
 from bench.clients import TRACKER_PORT, Clients, announce_body, escape
 from bench.clusters import REPOSITORIES, SHARDS, SPREAD_TAG, add_manifest, evict
-from tests.harness import Agent, Cluster, Node, random_bytes
+from tests.support.harness import Agent, Cluster, Node, random_bytes
 
 IMAGE_REPOSITORY = "bench/image"
 LAYER_SIZES = (100, 2000, 32_000, 600_000, 1_400_000, 6_000_000)  # on both sides of agent.direct_max

@@ -1,5 +1,6 @@
 # Compiler settings, the libraries from Debian 12, and the functions that folders use (unit_test.cmake has a third):
-#   kraken_library(<target> SOURCES ... DEPS ...)      one static library per folder
+#   kraken_directory([EXCEPT ...] DEPS ...)            the static library of a directory
+#   kraken_library(<target> SOURCES ... DEPS ...)      a static library of some files
 #   kraken_executable(<target> SOURCES ... DEPS ...)
 
 set(CMAKE_CXX_STANDARD 23)
@@ -127,7 +128,7 @@ if(KRAKEN_QUICK)
   set(KRAKEN_OPTIONS_cold ${KRAKEN_OPTIONS_tests})
 endif()
 # The optimiser takes two thirds of the compile time. The quick build runs it only on what handles every byte, request or heartbeat.
-set(KRAKEN_QUICK_OPTIMISES "^kraken_(http|consensus_.*|storage_(kv.*|blob)|src_(base|core.*|ring|net|metadata_state|p2p_swarm|tracker_handout))$")
+set(KRAKEN_QUICK_OPTIMISES "^kraken_(http|consensus_.*|storage_(kv.*|blob)|src_(base|core.*|net|node_metadata_state|node_tracker_handout|p2p_swarm))$")
 
 # For what does so much in its tests that a build without optimisation would take minutes over seconds. With sanitizers the compiler would take
 # longer than it saves: there the tests do less, or the target is small and says ALWAYS.
@@ -186,7 +187,7 @@ function(kraken_library target)
   elseif(KRAKEN_QUICK AND NOT target MATCHES "_memory$")
     set_property(GLOBAL APPEND PROPERTY KRAKEN_OPTIMISED_OBJECTS $<TARGET_OBJECTS:${target}>)
   # LTO optimises everything a second time, which is worth it only for code that serves pushes and pulls.
-  elseif(KRAKEN_LTO AND target MATCHES "^kraken_(tools|config|src_(admin|backup|client|console|deploy|doctor|hub_import|inspect|offline_repair|preheat|runtime|unpack))$")
+  elseif(KRAKEN_LTO AND target MATCHES "^kraken_(tools|config|src_agent_unpack|src_node_(backup|catalog_import|health|offline|preheat|servers_admin|servers_console))$")
     set(code cold)
   elseif(KRAKEN_LTO AND target MATCHES "^kraken_(swarm_sim|tests_.*)$")
     target_compile_options(${target} PRIVATE -O1)
@@ -196,6 +197,32 @@ function(kraken_library target)
     set_property(GLOBAL APPEND PROPERTY KRAKEN_OPTIMISED_OBJECTS $<TARGET_OBJECTS:${target}>)
   endif()
   kraken_set_code(${target} ${code})
+endfunction()
+
+# The library is named after the directory's path. It has every source file in and below the directory, except those that a deeper
+# CMakeLists.txt builds.
+function(kraken_directory)
+  cmake_parse_arguments(arg "" "" "EXCEPT;DEPS" ${ARGN})
+  file(GLOB_RECURSE sources RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.cc)
+  file(GLOB_RECURSE deeper RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CMakeLists.txt)
+  list(REMOVE_ITEM deeper CMakeLists.txt)
+  foreach(list IN LISTS deeper)
+    cmake_path(GET list PARENT_PATH directory)
+    list(FILTER sources EXCLUDE REGEX "^${directory}/")
+  endforeach()
+  list(REMOVE_ITEM sources ${arg_EXCEPT})
+  file(RELATIVE_PATH path ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
+  string(REPLACE "/" "_" name ${path})
+  kraken_library(kraken_${name} SOURCES ${sources} DEPS ${arg_DEPS})
+endfunction()
+
+# Adds each directory below <root> that has a CMakeLists.txt.
+function(kraken_add_directories root)
+  file(GLOB_RECURSE lists CONFIGURE_DEPENDS ${root}/*/CMakeLists.txt)
+  foreach(list IN LISTS lists)
+    cmake_path(GET list PARENT_PATH directory)
+    add_subdirectory(${directory})
+  endforeach()
 endfunction()
 
 # The messages of NAME.proto in the current folder.

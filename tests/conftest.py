@@ -1,4 +1,4 @@
-"""Fixtures for all Python tests. The options that they read are defined in tests/harness/plugin.py."""
+"""Fixtures for all Python tests. The options that they read are defined in tests/support/harness/plugin.py."""
 
 import contextlib
 import os
@@ -10,10 +10,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.harness import ROOT, Cluster, Production
-from tests.harness.plugin import FAILED
-from tests.harness.pool import Pool
-from tests.harness.tools import Tools
+from tests.support.harness import ROOT, Cluster, Production
+from tests.support.harness.plugin import FAILED
+from tests.support.harness.pool import Pool
+from tests.support.harness.tools import Tools
 
 Cluster.shards = 8  # a test that depends on the number passes its own
 

@@ -3,8 +3,8 @@
 
 #include <nlohmann/json_fwd.hpp>
 
-#include "src/admin/messages.h"
 #include "src/api/admin.h"
+#include "src/api/messages/admin.h"
 #include "tools/asked.h"
 #include "tools/caller.h"
 #include "tools/command.h"

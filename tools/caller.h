@@ -9,7 +9,7 @@
 #include <string>
 
 #include "http/client.h"
-#include "src/client/target.h"
+#include "tools/client/target.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
 #include "tools/credentials.h"

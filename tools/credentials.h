@@ -6,8 +6,8 @@
 #include <string>
 
 #include "src/base/file.h"
-#include "src/client/target.h"
 #include "src/net/certificates.h"
+#include "tools/client/target.h"
 
 namespace kraken::tools {
 

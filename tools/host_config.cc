@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "config/exposure.h"
-#include "src/access/audit.h"
-#include "src/access/gate.h"
 #include "src/agent/access/local_users.h"
 #include "src/base/secret.h"
+#include "src/node/access/audit.h"
+#include "src/node/access/gate.h"
 #include "storage/backend/s3/s3_bucket.h"
 
 namespace kraken::tools {

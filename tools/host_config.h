@@ -6,7 +6,7 @@
 #include <string>
 
 #include "config/load.h"
-#include "src/deploy/service_files.h"
+#include "tools/deploy/service_files.h"
 
 namespace kraken::tools {
 

@@ -4,7 +4,7 @@
 
 #include <CLI/CLI.hpp>
 
-#include "src/api/messages.h"
+#include "src/api/messages/common.h"
 #include "src/api/teams.h"
 #include "storage/backend/layout.h"
 #include "tools/admin_session.h"

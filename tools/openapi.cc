@@ -3,12 +3,12 @@
 #include <fmt/format.h>
 
 #include "http/headers.h"
-#include "src/api/messages.h"
+#include "src/api/messages/common.h"
+#include "src/api/messages/retention.h"
+#include "src/api/messages/teams.h"
 #include "src/api/teams.h"
 #include "src/base/build_info.h"
 #include "src/base/json_fields.h"
-#include "src/tasks/stored_retention.h"
-#include "src/teams/messages.h"
 #include "tools/ports.h"
 
 namespace kraken::tools {

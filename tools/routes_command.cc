@@ -4,10 +4,10 @@
 
 #include "config/config.h"
 #include "http/admission.h"
-#include "src/access/rules.h"
 #include "src/api/registry.h"
 #include "src/api/table.h"
 #include "src/base/json_fields.h"
+#include "src/node/access/rules.h"
 #include "tools/command.h"
 #include "tools/openapi.h"
 

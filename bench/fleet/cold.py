@@ -11,9 +11,9 @@ from bench.clients import REGISTRY_PORT
 from bench.fleet import image
 from bench.fleet.links import inside
 from bench.peers.process import serving
-from tests.harness import Cluster, wait_for
-from tests.harness.link import Link
-from tests.harness.netns import Place
+from tests.support.harness import Cluster, wait_for
+from tests.support.harness.link import Link
+from tests.support.harness.netns import Place
 
 EVICTED_ABOVE = 64 << 10  # bytes
 SO_MAX_PACING_RATE = 47

@@ -12,8 +12,8 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 from bench.fleet.image import REPOSITORY
-from tests.harness import OCI_MANIFEST, Node, digest_of, require_program, wait_for
-from tests.harness.peers import field
+from tests.support.harness import OCI_MANIFEST, Node, digest_of, require_program, wait_for
+from tests.support.harness.peers import field
 
 FILE_BYTES = 64 << 10
 

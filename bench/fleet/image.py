@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.harness import ACCEPT, Node, random_bytes
+from tests.support.harness import ACCEPT, Node, random_bytes
 
 REPOSITORY = "bench/app"
 LAYERS = (29_000_000, 3_500_000, 12_000_000, 250, 1_400_000, 100, 2000, 22_000_000, 600_000, 32_000, 6_000_000, 1200, 180_000, 900_000, 400)

@@ -9,8 +9,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Self
 
-from tests.harness import require, require_program
-from tests.harness.netns import Network, Place, ip
+from tests.support.harness import require, require_program
+from tests.support.harness.netns import Network, Place, ip
 
 QUEUE_MS = 10
 BURST_BYTES = 80_000  # holds the largest segment that TCP hands to a device

@@ -8,8 +8,8 @@ from pathlib import Path
 from bench.fleet.containerd import call_cri
 from tests.deploy.images import write_image
 from tests.deploy.sandbox import Sandbox
-from tests.harness import wait_for
-from tests.harness.peers import field
+from tests.support.harness import wait_for
+from tests.support.harness.peers import field
 
 CONFIG = """version = 2
 disabled_plugins = ["io.containerd.internal.v1.opt", "io.containerd.nri.v1.nri"]

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from bench.fleet.containerd import push_blobs
-from tests.harness import Node, digest_of, require
+from tests.support.harness import Node, digest_of, require
 
 LAYERS = (("bash", "coreutils", "apt", "util-linux", "tzdata"), ("python3",), ("python3-pandas",))
 PROGRAM = "import numpy, pandas, time; pandas.DataFrame(numpy.ones(3)).sum(); print('ready', flush=True); time.sleep(600)"

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from bench.usage import pid_of
-from tests.harness.processes import Process
+from tests.support.harness.processes import Process
 
 
 def seconds_by_thread(processes: Sequence[Process]) -> dict[str, float]:

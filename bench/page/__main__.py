@@ -9,7 +9,7 @@ from bench.page.cells import Run
 from bench.page.chart import chart
 from bench.page.render import replace_results
 from bench.page.tables import BENCHMARKS
-from tests.harness import ROOT
+from tests.support.harness import ROOT
 
 PAGE = ROOT / "docs/performance.md"
 CHART = ROOT / "docs/images/fleet.svg"

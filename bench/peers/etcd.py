@@ -7,7 +7,7 @@ import tempfile
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
-from tests.harness import UNREACHABLE, request, require_program, wait_for
+from tests.support.harness import UNREACHABLE, request, require_program, wait_for
 
 CLIENT_PORT, PEER_PORT = 2379, 2380
 

@@ -5,7 +5,7 @@ import subprocess
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from tests.harness import UNREACHABLE, request, require_program, wait_for
+from tests.support.harness import UNREACHABLE, request, require_program, wait_for
 
 
 @contextlib.contextmanager

@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.harness import ROOT, request, wait_for
+from tests.support.harness import ROOT, request, wait_for
 
 REGION = "eu-central-1"
 

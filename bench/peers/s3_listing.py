@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator
 from urllib.parse import parse_qsl, urlsplit
 
 from bench.peers.s3 import S3
-from tests.harness import MockServer
+from tests.support.harness import MockServer
 
 
 def list_objects(keys: list[str], query: dict[str, str]) -> bytes:

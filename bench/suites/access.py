@@ -10,8 +10,8 @@ from bench.figure import Figure
 from bench.peers.nginx import nginx
 from bench.sampling import interleave
 from bench.usage import with_server_cpu
-from tests.harness import Cluster, random_bytes
-from tests.harness.access import basic, bearer, guarded, push
+from tests.support.harness import Cluster, random_bytes
+from tests.support.harness.access import basic, bearer, guarded, push
 
 CIPHER = "TLS_AES_128_GCM_SHA256"
 

@@ -13,8 +13,8 @@ from bench.context import Context
 from bench.figure import Figure, versus_release
 from bench.sampling import timed
 from bench.usage import busy_cores, cpu_seconds, pid_of, proc_file
-from tests.harness import Cluster, Node, Production, request, wait_for
-from tests.harness.object_store import ObjectStore
+from tests.support.harness import Cluster, Node, Production, request, wait_for
+from tests.support.harness.object_store import ObjectStore
 
 SIZES = (1_000_000, 100_000)
 BASE = b"base layer " * 100

@@ -16,9 +16,9 @@ from bench.peers.s3 import s3_server
 from bench.peers.s3_listing import listing_server
 from bench.sampling import interleave, timed
 from bench.usage import cpu_during, with_server_cpu
-from tests.harness import Cluster, LockedSubnet, Node, require_program, wait_for
-from tests.harness.testfs import PORT, Site
-from tests.harness.upstream import Upstream
+from tests.support.harness import Cluster, LockedSubnet, Node, require_program, wait_for
+from tests.support.harness.testfs import PORT, Site
+from tests.support.harness.upstream import Upstream
 
 NO_BACKEND = "{__noop__: {}}"
 GIGABIT = 120_000_000  # payload bytes per second

@@ -18,7 +18,7 @@ from bench.host.memory import touched_memory
 from bench.host.speed import sha256_rate
 from bench.sampling import interleave, timed
 from bench.suites.collection import MemoryGrowth, wait_until_quiet
-from tests.harness import Cluster, wait_for
+from tests.support.harness import Cluster, wait_for
 
 BLOBS = 4
 SCRUBBED_BYTES = 10**12

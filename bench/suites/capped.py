@@ -11,8 +11,8 @@ from bench.clusters import PLAIN_HTTP, evict, start_in
 from bench.context import Context
 from bench.figure import Figure
 from bench.host.memory import touched_memory
-from tests.harness import Cluster
-from tests.harness.netns import Network
+from tests.support.harness import Cluster
+from tests.support.harness.netns import Network
 
 RATE = 20_000_000  # bytes per second in each direction; two cores sustain 16 such hosts
 SEEDS = 21  # the time above the lower bound varies threefold between seeds

@@ -13,7 +13,7 @@ from bench.context import Context
 from bench.figure import Figure, versus_release
 from bench.sampling import column, interleave
 from bench.usage import busy_cores, reset_peak_memory
-from tests.harness import Cluster, request, wait_for
+from tests.support.harness import Cluster, request, wait_for
 
 REPOSITORY = "bench/old"
 # The first line continues the `blobs` section. It lets the startup scrub finish before anything is measured.

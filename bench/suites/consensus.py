@@ -15,7 +15,7 @@ from bench.figure import Figure
 from bench.peers.etcd import Member, etcd_cluster, etcd_leader
 from bench.sampling import column, interleave
 from bench.usage import Server, cpu_seconds, pid_of, with_server_cpu
-from tests.harness import Cluster, Node, require, require_program
+from tests.support.harness import Cluster, Node, require, require_program
 
 KEYS = 8 * SHARDS
 WARM_UP_SECONDS = 2

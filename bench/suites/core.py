@@ -18,7 +18,7 @@ from bench.host.speed import disk_rate
 from bench.peers.nginx import nginx
 from bench.peers.registry import docker_registry
 from bench.sampling import column, interleave, interleave_slices
-from tests.harness import Cluster, digest_of, random_bytes
+from tests.support.harness import Cluster, digest_of, random_bytes
 
 TAG = "bench/tags:t{i}"
 COOL_DOWN_SECONDS = 60

@@ -14,8 +14,8 @@ from bench.peers.etcd import Member, etcd_cluster, etcd_leader
 from bench.sampling import interleave
 from bench.suites.consensus import with_etcd
 from bench.usage import pid_of
-from tests.harness import Cluster, Node
-from tests.harness.netns import Network
+from tests.support.harness import Cluster, Node
+from tests.support.harness.netns import Network
 
 
 @dataclass(frozen=True)

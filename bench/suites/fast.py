@@ -14,7 +14,7 @@ from bench.fleet import cold, containerd, image
 from bench.fleet.links import Links, inside
 from bench.sampling import timed
 from bench.suites.fleet import NODES, Deployed, Scenario, measure, start_secured
-from tests.harness import Agent
+from tests.support.harness import Agent
 
 UNITS = {"last": "x lower bound", "first_layer": "of the pull", "from_store": "copies"}
 SUFFIXES = {False: "", True: "_tls"}

@@ -17,10 +17,10 @@ from bench.fleet import cold, image
 from bench.fleet.links import QUEUE_MS, Links, inside
 from bench.fleet.threads import seconds_by_thread
 from bench.host.memory import touched_memory
-from tests.harness import Agent, Cluster, random_bytes, request, wait_for
-from tests.harness.client import SECURE
-from tests.harness.processes import Process
-from tests.harness.slow_disks import slow_file_system
+from tests.support.harness import Agent, Cluster, random_bytes, request, wait_for
+from tests.support.harness.client import SECURE
+from tests.support.harness.processes import Process
+from tests.support.harness.slow_disks import slow_file_system
 
 NODES = 3
 FLEET_SIZES = (1, 4, 16, 64)

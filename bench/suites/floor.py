@@ -18,8 +18,8 @@ from bench.fleet.links import Links, inside
 from bench.fleet.threads import seconds_by_thread
 from bench.host.memory import touched_memory
 from bench.suites.fleet import NODES, Deployed, Scenario, measure, start_secured
-from tests.harness import Cluster, digest_of, random_bytes, wait_for
-from tests.harness.upstream import certificate
+from tests.support.harness import Cluster, digest_of, random_bytes, wait_for
+from tests.support.harness.upstream import certificate
 
 HOSTS = 4
 LAYER_BYTES = 240 << 20

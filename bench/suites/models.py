@@ -18,9 +18,9 @@ from bench.fleet.links import Links, inside
 from bench.fleet.threads import seconds_by_thread
 from bench.host.memory import available_bytes, touched_memory
 from bench.suites.fleet import NODES, TCP_PAYLOAD, Deployed, idle_and_all_ticks
-from tests.harness import Cluster, random_bytes, require, wait_for
-from tests.harness.disks import files_of, small_disk
-from tests.harness.hub import CLIENTS, Hub, install_client, start_client
+from tests.support.harness import Cluster, random_bytes, require, wait_for
+from tests.support.harness.disks import files_of, small_disk
+from tests.support.harness.hub import CLIENTS, Hub, install_client, start_client
 
 GB = 10**9
 

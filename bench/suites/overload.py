@@ -14,9 +14,9 @@ from functools import partial
 from bench.context import Context
 from bench.figure import Figure
 from bench.fleet import image
-from tests.harness import Agent, Production, digest_of, wait_for
-from tests.harness.access import basic
-from tests.harness.cpu_limit import cpu_limit
+from tests.support.harness import Agent, Production, digest_of, wait_for
+from tests.support.harness.access import basic
+from tests.support.harness.cpu_limit import cpu_limit
 
 NODE_CORES = 0.05
 HOSTS = 16

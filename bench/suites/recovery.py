@@ -15,7 +15,7 @@ from bench.clusters import REPOSITORIES, SHARDS, SPREAD_TAG, add_manifest, settl
 from bench.context import Context
 from bench.figure import Figure, versus_release
 from bench.sampling import column, interleave
-from tests.harness import UNREACHABLE, Cluster, Node, request, wait_for
+from tests.support.harness import UNREACHABLE, Cluster, Node, request, wait_for
 
 PADDING = "x" * 110
 PADDED_TAG_BYTES = 2 * len("bench/r100t1000000" + PADDING) + 32 + 50  # the tag's row and its entry in the index by manifest

@@ -9,7 +9,7 @@ from bench.figure import Figure, versus_release
 from bench.host.memory import touched_memory
 from bench.sampling import column, interleave
 from bench.suites.core import TAG, cold_pulls, load_both, pair, tag_both
-from tests.harness import Cluster
+from tests.support.harness import Cluster
 
 BLOB_BYTES = 256 << 20
 KEYS = 100

@@ -11,7 +11,7 @@ from bench.context import Context
 from bench.figure import Figure
 from bench.fleet import emulated, image
 from bench.usage import thread_cpu_seconds
-from tests.harness import Cluster, infohash_of, request
+from tests.support.harness import Cluster, infohash_of, request
 
 AGENTS = 15_000
 PROCESSES = 3  # each has its own limit on open files

@@ -19,7 +19,7 @@ from bench.fleet.pods import PodHost
 from bench.fleet.python_image import PythonImage
 from bench.sampling import column, interleave
 from bench.suites.fleet import NODES, Deployed, start_secured
-from tests.harness import ROOT, require_program, wait_for
+from tests.support.harness import ROOT, require_program, wait_for
 
 NAME = "bench.invalid"
 NEW_CONTAINERD = "v2.4.3"

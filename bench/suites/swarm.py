@@ -10,7 +10,7 @@ from bench.host.memory import touched_memory
 from bench.host.speed import sha256_rate
 from bench.sampling import column, interleave
 from bench.usage import cpu_during
-from tests.harness import Cluster, random_bytes
+from tests.support.harness import Cluster, random_bytes
 
 TORRENTS = 1000
 

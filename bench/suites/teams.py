@@ -13,10 +13,10 @@ from bench.fleet.links import Links, inside
 from bench.sampling import interleave
 from bench.suites.fleet import NODES, Deployed, Scenario, race, start_secured
 from bench.usage import cpu_during
-from tests.harness import Node, random_bytes, request
-from tests.harness.access import basic, bearer, guarded, push
-from tests.harness.private_registry import PrivateRegistry, password_of
-from tests.harness.upstream import certificate
+from tests.support.harness import Node, random_bytes, request
+from tests.support.harness.access import basic, bearer, guarded, push
+from tests.support.harness.private_registry import PrivateRegistry, password_of
+from tests.support.harness.upstream import certificate
 
 PUSHES = 200
 

@@ -9,7 +9,7 @@ from bench.clients import TRACKER_PORT, Result, announce_body
 from bench.context import Context
 from bench.figure import Figure, versus_release
 from bench.sampling import column, interleave, interleave_slices
-from tests.harness import Cluster, Node, infohash_of, random_bytes, request, wait_for
+from tests.support.harness import Cluster, Node, infohash_of, random_bytes, request, wait_for
 
 
 def quorum_loss(context: Context) -> Iterator[Figure]:

@@ -12,8 +12,8 @@ from bench.figure import Figure, versus_release
 from bench.host.memory import touched_memory
 from bench.sampling import column, interleave, means
 from bench.usage import busy_cores, cpu_seconds, disk_writes, pid_of
-from tests.harness import Cluster, wait_for
-from tests.harness.slow_disks import throttled_disk
+from tests.support.harness import Cluster, wait_for
+from tests.support.harness.slow_disks import throttled_disk
 
 LAYER_BYTES = 5 * 10**9
 DISK_RATE = 125_000_000  # bytes per second of a basic cloud volume

@@ -24,7 +24,7 @@ struct Member {
   friend bool operator==(const Member&, const Member&) = default;
 };
 
-/// Labels best first for a key: weighted HRW (src/ring), handed in because this layer stands below the ring. The same on every
+/// Labels best first for a key: weighted HRW (src/core/ring), handed in because this layer stands below the ring. The same on every
 /// node. Empty: in order of label.
 using Order = std::function<std::vector<std::string>(std::span<const Member>, std::string_view key)>;
 

@@ -1,5 +1,5 @@
 #pragma once
-// What a replicated state machine is to the group layer (implemented in src/metadata). It is pure: the same entries in the
+// What a replicated state machine is to the group layer (implemented in src/node/metadata). It is pure: the same entries in the
 // same order give the same keys, values and results on every replica. No clock (time is in the context), no random, no
 // iteration over unordered containers, no address, no locale, no float.
 //

@@ -301,7 +301,7 @@ class Core {
   };
   std::vector<Peer> peers() const;
 
-  // ---- For tests that search many courses (tests/model) ----
+  // ---- For tests that search many courses (tests/sim/model) ----
   /// Goes on exactly as this one would.
   Core clone() const;
   /// All that decides what this core will say next, as bytes, with every replica id renamed: cores with equal fingerprints behave alike

@@ -1,4 +1,4 @@
-// A copy of a core, and the bytes by which a search over many courses recognises one that it has seen (tests/model).
+// A copy of a core, and the bytes by which a search over many courses recognises one that it has seen (tests/sim/model).
 
 #include <algorithm>
 

@@ -36,8 +36,8 @@
 #include "src/base/log.h"
 #include "src/base/metrics.h"
 #include "src/base/rng.h"
-#include "src/hub/clients.h"
-#include "src/hub/routes.h"
+#include "src/registry/hub/clients.h"
+#include "src/registry/hub/routes.h"
 #include "src/net/certificates.h"
 #include "src/net/deadline.h"
 #include "src/net/file_pool.h"
@@ -46,8 +46,8 @@
 #include "src/net/own_address.h"
 #include "src/net/scope.h"
 #include "src/core/zone.h"
-#include "src/registry/answers.h"
-#include "src/registry/registry.h"
+#include "src/registry/oci/answers.h"
+#include "src/registry/oci/registry.h"
 
 namespace kraken::agent {
 
@@ -67,7 +67,7 @@ net::OwnAddressOptions address_options(const config::AgentConfig& config) {
 
 namespace {
 
-constexpr Duration kPresence = 30s;          // how often the cluster is told that this agent runs: src/tracker/agents.h forgets it after three
+constexpr Duration kPresence = 30s;          // how often the cluster is told that this agent runs: src/node/tracker/agents.h forgets it after three
 constexpr Duration kPreloadMax = 30min;
 
 constexpr Duration kReserveCheckInterval = std::chrono::seconds(2);  // the kubelet checks every ten

@@ -10,13 +10,13 @@
 #include "http/request_info.h"
 #include "http/router.h"
 #include "src/agent/scheduler_config.h"
-#include "src/agent/swarm_messages.h"
+#include "src/api/messages/swarm.h"
 #include "src/api/binder.h"
 #include "src/api/uber.h"
 #include "src/base/json_fields.h"
 #include "src/base/vitals.h"
-#include "src/content/sender.h"
-#include "src/registry/answers.h"
+#include "src/registry/content/sender.h"
+#include "src/registry/oci/answers.h"
 
 namespace kraken::agent {
 

@@ -16,10 +16,10 @@
 #include "src/agent/cache/storage.h"
 #include "src/agent/names/tag_lookup.h"
 #include "src/base/metrics.h"
-#include "src/content/failover.h"
+#include "src/registry/content/failover.h"
 #include "src/net/scope.h"
 #include "src/p2p/scheduler.h"
-#include "src/registry/registry.h"
+#include "src/registry/oci/registry.h"
 
 namespace kraken::agent {
 

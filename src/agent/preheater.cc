@@ -6,8 +6,8 @@
 
 #include "src/base/backoff.h"
 #include "src/base/log.h"
-#include "src/registry/container_image.h"
-#include "src/registry/image_blobs.h"
+#include "src/registry/oci/container_image.h"
+#include "src/registry/oci/image_blobs.h"
 
 namespace kraken::agent {
 namespace {

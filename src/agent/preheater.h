@@ -1,10 +1,10 @@
 #pragma once
 // Downloads the images of this agent's preheat jobs, one blob at a time, has them unpacked if the job says so, and
-// reports its progress (src/preheat). Threads: the loop of the scope that it is started in.
+// reports its progress (src/node/preheat). Threads: the loop of the scope that it is started in.
 
 #include "src/agent/blobs.h"
 #include "src/agent/unpack_queue.h"
-#include "src/preheat/protocol.h"
+#include "src/api/messages/preheat.h"
 
 namespace kraken::agent {
 

@@ -5,7 +5,7 @@
 
 #include "src/net/program.h"
 #include "src/net/deadline.h"
-#include "src/unpack/docker.h"
+#include "src/agent/unpack/docker.h"
 
 namespace kraken::agent {
 

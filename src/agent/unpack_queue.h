@@ -1,14 +1,14 @@
 #pragma once
 // The images that this host's runtime should unpack. The agent has no access to the runtime: `kraken runtime unpack`
-// polls for them, one at a time (src/unpack). Threads: any loop.
+// polls for them, one at a time (src/agent/unpack). Threads: any loop.
 
 #include <deque>
 #include <functional>
 #include <memory>
 #include <mutex>
 
+#include "src/api/messages/unpack.h"
 #include "src/net/task.h"
-#include "src/unpack/protocol.h"
 
 namespace kraken::http {
 class Router;

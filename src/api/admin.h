@@ -3,7 +3,7 @@
 
 #include <nlohmann/json_fwd.hpp>
 
-#include "src/api/messages.h"
+#include "src/api/messages/common.h"
 
 namespace kraken::admin {
 struct BlobExplanation;

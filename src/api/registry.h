@@ -34,7 +34,7 @@ inline constexpr struct Registry {
   Route delete_upload{kDelete, kUpload, kRegistryPort, kMayGoOn, kContinueUpload, kOci};
 } kRegistry;
 
-/// These patterns only name the routes: src/hub parses the paths, and captures the repository alone.
+/// These patterns only name the routes: src/registry/hub parses the paths, and captures the repository alone.
 inline constexpr struct Hub {
   Route info{kGet, "/<prefix>/api/<type>/<model...>", kRegistries, kMayPull, kReadManifest, kHub};
   Route paths{kPost, "/<prefix>/api/<type>/<model...>/paths-info/<revision>", kRegistries, kMayPull, kReadManifest,

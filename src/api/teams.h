@@ -1,7 +1,7 @@
 #pragma once
 // The routes for repositories, tags, permissions, quotas and preheating.
 
-#include "src/api/messages.h"
+#include "src/api/messages/common.h"
 
 namespace kraken::admin {
 struct RightsState;

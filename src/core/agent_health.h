@@ -1,5 +1,5 @@
 #pragma once
-// What an agent's clients and peers experience: "health" in its report to a node (src/tracker/agents.h).
+// What an agent's clients and peers experience: "health" in its report to a node (src/node/tracker/agents.h).
 // Threads: plain values.
 
 #include <optional>

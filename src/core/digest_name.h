@@ -1,7 +1,7 @@
 #pragma once
 // Digests as clients and manifests write them: `sha256:<64 hexadecimal digits>` or `sha512:<128>` (OCI image-spec
-// "Digests"). Content is stored under its SHA-256 alone; src/metadata/aliases.h knows which one a SHA-512 stands for.
-// Threads: plain values; a hasher has one owner.
+// "Digests"). Content is stored under its SHA-256 alone; src/node/metadata/aliases.h knows which one a SHA-512 stands
+// for. Threads: plain values; a hasher has one owner.
 
 #include <compare>
 #include <memory>

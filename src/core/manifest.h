@@ -27,7 +27,7 @@ inline constexpr std::string_view kOciIndex = "application/vnd.oci.image.index.v
 }  // namespace media_type
 
 struct Descriptor {
-  Digest digest;  // of a SHA-512 its key, until it was translated (src/metadata/aliases.h)
+  Digest digest;  // of a SHA-512 its key, until it was translated (src/node/metadata/aliases.h)
   std::uint64_t size = 0;
   std::string media_type;
   bool is_manifest = false;  // named in an index's "manifests"

@@ -2,16 +2,16 @@
 
 #include <fmt/ranges.h>
 
-#include "src/admin/ask_nodes.h"
-#include "src/admin/messages.h"
 #include "src/api/admin.h"
+#include "src/api/messages/admin.h"
 #include "src/api/registry.h"
 #include "src/base/events.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
-#include "src/metadata/state/tables.h"
 #include "src/net/file_pool.h"
 #include "src/net/identity.h"
+#include "src/node/metadata/state/tables.h"
+#include "src/node/peers/ask_nodes.h"
 
 namespace kraken::node {
 namespace {

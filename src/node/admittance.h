@@ -12,9 +12,9 @@
 #include <string>
 #include <vector>
 
-#include "src/admin/health/status.h"
-#include "src/metadata/client.h"
-#include "src/metadata/settings_follower.h"
+#include "src/node/health/status.h"
+#include "src/node/metadata/client.h"
+#include "src/node/metadata/settings_follower.h"
 #include "src/node/runtime.h"
 
 namespace kraken::node {

@@ -2,9 +2,9 @@
 
 #include "config/shared.h"
 #include "src/base/file.h"
-#include "src/blobs/backends/backend_cache.h"
-#include "src/metadata/tag_history.h"
 #include "src/net/identity.h"
+#include "src/node/blobs/backends/backend_cache.h"
+#include "src/node/metadata/tag_history.h"
 
 namespace kraken::node {
 namespace {

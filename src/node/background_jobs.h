@@ -3,22 +3,22 @@
 
 #include <memory>
 
-#include "src/backup/service.h"
-#include "src/blobs/backends/backend_versions.h"
-#include "src/blobs/upkeep/evictor.h"
-#include "src/blobs/upkeep/hash_scrubber.h"
-#include "src/jobs/scheduler.h"
+#include "src/node/backup/service.h"
+#include "src/node/blobs/backends/backend_versions.h"
+#include "src/node/blobs/upkeep/evictor.h"
+#include "src/node/blobs/upkeep/hash_scrubber.h"
 #include "src/node/pulls.h"
+#include "src/node/replication/comparison.h"
 #include "src/node/storage.h"
-#include "src/remotes/comparison.h"
-#include "src/tasks/backend_repair.h"
-#include "src/tasks/executor.h"
-#include "src/tasks/leftovers.h"
-#include "src/tasks/pin_keeper.h"
-#include "src/tasks/purge.h"
-#include "src/tasks/repair.h"
-#include "src/tasks/retention.h"
-#include "src/tasks/write_back.h"
+#include "src/node/upkeep/backend_repair.h"
+#include "src/node/upkeep/executor.h"
+#include "src/node/upkeep/leftovers.h"
+#include "src/node/upkeep/pin_keeper.h"
+#include "src/node/upkeep/purge.h"
+#include "src/node/upkeep/repair.h"
+#include "src/node/upkeep/retention.h"
+#include "src/node/upkeep/write_back.h"
+#include "src/node/work/scheduler.h"
 
 namespace kraken::node {
 

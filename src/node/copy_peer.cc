@@ -1,6 +1,6 @@
 #include "src/node/copy_peer.h"
 
-#include "src/blobs/reading/describer.h"
+#include "src/node/blobs/reading/describer.h"
 #include "src/p2p/window.h"
 
 namespace kraken::node {

@@ -2,11 +2,11 @@
 // A node as a downloader of blobs that another owner is fetching. It dials only the other nodes; agents dial it.
 // Threads: any loop. The references outlive it.
 
-#include "src/blobs/reading/describer.h"
-#include "src/blobs/service.h"
-#include "src/content/store.h"
+#include "src/node/blobs/reading/describer.h"
+#include "src/node/blobs/service.h"
+#include "src/node/tracker/routes.h"
 #include "src/p2p/scheduler.h"
-#include "src/tracker/routes.h"
+#include "src/registry/content/store.h"
 
 namespace kraken::node {
 

@@ -3,10 +3,10 @@
 
 #include <memory>
 
+#include "src/node/replication/conflicts.h"
+#include "src/node/replication/notifier.h"
+#include "src/node/replication/remotes.h"
 #include "src/node/runtime.h"
-#include "src/remotes/conflicts.h"
-#include "src/remotes/notifier.h"
-#include "src/remotes/remotes.h"
 #include "storage/backend/backends.h"
 #include "storage/backend/health_probe.h"
 #include "storage/backend/upstream_watch.h"

@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <set>
 
-#include "src/access/founding/tls_directory.h"
-#include "src/admin/health/problems.h"
 #include "src/base/file.h"
 #include "src/base/hex.h"
-#include "src/blobs/backends/backend_cache.h"
-#include "src/blobs/upkeep/disk.h"
 #include "src/core/digest.h"
+#include "src/node/access/founding/tls_directory.h"
+#include "src/node/blobs/backends/backend_cache.h"
+#include "src/node/blobs/upkeep/disk.h"
+#include "src/node/health/problems.h"
 
 namespace kraken::node {
 

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "config/shared.h"
-#include "src/admin/health/status.h"
 #include "src/base/outcomes.h"
 #include "src/node/background_jobs.h"
+#include "src/node/health/status.h"
 
 namespace kraken::node {
 

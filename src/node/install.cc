@@ -7,9 +7,9 @@
 #include "src/api/registry.h"
 #include "src/base/hex.h"
 #include "src/base/shell_quote.h"
-#include "src/content/sender.h"
 #include "src/core/base64.h"
 #include "src/net/certificates.h"
+#include "src/registry/content/sender.h"
 
 namespace kraken::node {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "config/config.h"
-#include "src/content/store.h"
+#include "src/registry/content/store.h"
 
 namespace kraken::http {
 class Router;

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "consensus/group/node.h"
-#include "src/admin/health/status.h"
+#include "src/core/ring/current.h"
+#include "src/node/health/status.h"
 #include "src/node/runtime.h"
-#include "src/ring/current.h"
 
 namespace kraken::node {
 

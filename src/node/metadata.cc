@@ -4,15 +4,15 @@
 #include <utility>
 
 #include "consensus/group/identity.h"
-#include "src/admin/inspect/inspect.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
 #include "src/base/memory_limit.h"
 #include "src/core/repository_pattern.h"
-#include "src/migrations/migrations.h"
+#include "src/node/migrations/migrations.h"
+#include "src/node/offline/inspect.h"
 #include "src/node/placement.h"
-#include "src/tasks/protection.h"
-#include "src/tracker/cluster.h"
+#include "src/node/tracker/cluster.h"
+#include "src/node/upkeep/protection.h"
 #include "storage/kv/disk_guard.h"
 #include "storage/kv/rocksdb/open.h"
 

@@ -6,18 +6,18 @@
 #include <mutex>
 #include <string>
 
-#include "src/backup/state.h"
-#include "src/metadata/client.h"
-#include "src/metadata/group_port.h"
-#include "src/metadata/machine.h"
-#include "src/metadata/settings_follower.h"
 #include "src/node/admittance.h"
+#include "src/node/backup/state.h"
 #include "src/node/external_services.h"
 #include "src/node/liveness.h"
 #include "src/node/membership.h"
-#include "src/remotes/missing_images.h"
-#include "src/teams/service.h"
-#include "src/tracker/batcher.h"
+#include "src/node/metadata/client.h"
+#include "src/node/metadata/group_port.h"
+#include "src/node/metadata/machine.h"
+#include "src/node/metadata/settings_follower.h"
+#include "src/node/replication/missing_images.h"
+#include "src/node/teams/service.h"
+#include "src/node/tracker/batcher.h"
 #include "storage/kv/store.h"
 
 namespace kraken::node {

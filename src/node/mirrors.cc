@@ -6,7 +6,7 @@
 #include "config/registry_name.h"
 #include "http/router.h"
 #include "src/api/binder.h"
-#include "src/api/messages.h"
+#include "src/api/messages/common.h"
 #include "src/api/teams.h"
 #include "src/api/uber.h"
 #include "src/base/log.h"

@@ -6,7 +6,7 @@
 #include <set>
 
 #include "http/rules.h"
-#include "src/registry/registry.h"
+#include "src/registry/oci/registry.h"
 #include "storage/backend/backends.h"
 
 namespace kraken::node {

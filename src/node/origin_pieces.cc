@@ -1,8 +1,8 @@
 #include "src/node/origin_pieces.h"
 
-#include "src/blobs/reading/piece_hashes.h"
-#include "src/blobs/reading/reader.h"
-#include "src/blobs/upkeep/replicas.h"
+#include "src/node/blobs/reading/piece_hashes.h"
+#include "src/node/blobs/reading/reader.h"
+#include "src/node/blobs/upkeep/replicas.h"
 
 
 namespace kraken::node {

@@ -4,7 +4,7 @@
 // decayed since), and a bad one sends the file back to be fetched again (blobs::Service). Threads: any.
 // Lifetime: service and store outlive the torrents.
 
-#include "src/blobs/service.h"
+#include "src/node/blobs/service.h"
 #include "src/net/file_pool.h"
 #include "src/p2p/piece_store.h"
 #include "storage/blob/store.h"

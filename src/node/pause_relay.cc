@@ -3,7 +3,7 @@
 #include "src/api/uber.h"
 #include "src/base/json_fields.h"
 #include "src/base/log.h"
-#include "src/blobs/forward.h"
+#include "src/node/blobs/forward.h"
 
 namespace kraken::node {
 namespace {

@@ -4,8 +4,8 @@
 
 #include "http/client.h"
 #include "http/router.h"
+#include "src/core/ring/current.h"
 #include "src/net/scope.h"
-#include "src/ring/current.h"
 #include "storage/backend/pauses.h"
 
 namespace kraken::node {

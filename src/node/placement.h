@@ -10,7 +10,7 @@
 #include "consensus/group/node.h"
 #include "src/base/error.h"
 #include "src/net/own_address.h"
-#include "src/ring/ring.h"
+#include "src/core/ring/ring.h"
 
 namespace kraken::node {
 

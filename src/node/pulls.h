@@ -1,9 +1,9 @@
 #pragma once
 // Who hears of pulls at this node. Threads: any. What is passed to the constructor outlives it.
 
-#include "src/registry/registry.h"
-#include "src/remotes/pull_events.h"
-#include "src/tasks/pull_notes.h"
+#include "src/node/replication/pull_events.h"
+#include "src/node/upkeep/pull_notes.h"
+#include "src/registry/oci/registry.h"
 
 namespace kraken::node {
 

@@ -1,9 +1,9 @@
 #include "src/node/runtime.h"
 
-#include "src/access/founding/administrator.h"
-#include "src/admin/health/problems.h"
 #include "src/base/backoff.h"
 #include "src/base/log.h"
+#include "src/node/access/founding/administrator.h"
+#include "src/node/health/problems.h"
 #include "src/node/placement.h"
 
 namespace kraken::node {

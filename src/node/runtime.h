@@ -7,14 +7,14 @@
 
 #include "config/load.h"
 #include "http/client.h"
-#include "src/access/founding/renewal.h"
-#include "src/access/gate.h"
-#include "src/metadata/settings.h"
 #include "src/net/certificates.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
 #include "src/net/own_address.h"
 #include "src/net/scope.h"
+#include "src/node/access/founding/renewal.h"
+#include "src/node/access/gate.h"
+#include "src/node/metadata/settings.h"
 
 namespace kraken::node {
 

@@ -3,11 +3,11 @@
 #include <thread>
 
 #include "config/shared_secret.h"
-#include "src/admin/cluster/repair.h"
-#include "src/admin/health/monitor.h"
 #include "src/base/metric_values.h"
-#include "src/blobs/receiving/uploads.h"
-#include "src/registry/answers.h"
+#include "src/node/blobs/receiving/uploads.h"
+#include "src/node/health/monitor.h"
+#include "src/node/servers/admin/cluster/repair.h"
+#include "src/registry/oci/answers.h"
 
 namespace kraken::node {
 

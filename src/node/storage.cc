@@ -3,8 +3,8 @@
 #include "consensus/group/identity.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
-#include "src/blobs/reading/reader.h"
-#include "src/registry/answers.h"
+#include "src/node/blobs/reading/reader.h"
+#include "src/registry/oci/answers.h"
 
 namespace kraken::node {
 

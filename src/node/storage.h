@@ -4,16 +4,16 @@
 #include <memory>
 #include <string>
 
-#include "src/blobs/backends/backend_importer.h"
-#include "src/blobs/backends/backend_names.h"
-#include "src/blobs/http_peers.h"
-#include "src/blobs/service.h"
-#include "src/blobs/upkeep/scrubber.h"
-#include "src/hub/import/importer.h"
+#include "src/node/blobs/backends/backend_importer.h"
+#include "src/node/blobs/backends/backend_names.h"
+#include "src/node/blobs/http_peers.h"
+#include "src/node/blobs/service.h"
+#include "src/node/blobs/upkeep/scrubber.h"
+#include "src/node/catalog/import/importer.h"
 #include "src/node/metadata.h"
-#include "src/proxy/cluster_blobs.h"
-#include "src/proxy/cluster_manifests.h"
-#include "src/tasks/misplaced_tags.h"
+#include "src/node/servers/proxy/cluster_blobs.h"
+#include "src/node/servers/proxy/cluster_manifests.h"
+#include "src/node/upkeep/misplaced_tags.h"
 #include "storage/blob/store.h"
 
 namespace kraken::node {

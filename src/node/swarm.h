@@ -7,10 +7,10 @@
 #include "src/node/copy_peer.h"
 #include "src/node/origin_pieces.h"
 #include "src/node/storage.h"
+#include "src/node/tracker/agents.h"
+#include "src/node/tracker/cluster.h"
+#include "src/node/tracker/grants.h"
 #include "src/p2p/scheduler.h"
-#include "src/tracker/agents.h"
-#include "src/tracker/cluster.h"
-#include "src/tracker/grants.h"
 
 namespace kraken::node {
 

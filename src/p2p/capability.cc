@@ -13,7 +13,7 @@ namespace {
 
 using std::chrono::seconds;
 
-/// The same keys sign tokens (src/access/tokens.h), which never begin so.
+/// The same keys sign tokens (src/node/access/tokens.h), which never begin so.
 constexpr std::string_view kKind = "kraken capability 1\n";
 /// The format has no field for the holder, so it is written as one more address. No real one contains a space.
 constexpr std::string_view kHolderMark = "holder ";

@@ -8,7 +8,7 @@
 //   <uploads_path>/<name>        an upload in progress; every one found at open is removed
 //
 // A name under <path> exists only after the file's bytes and then the folder were synced (Options::sync). The store knows
-// nothing of records, holders and locks: whoever places or removes a blob holds the digest's lock (src/blobs/locks.h).
+// nothing of records, holders and locks: whoever places or removes a blob holds the digest's lock (src/node/blobs/locks.h).
 // Threads: Store any; an Upload has one user at a time. Everything here may block: never call it on a loop.
 
 #include <atomic>

@@ -6,7 +6,7 @@ import ssl
 import sys
 from pathlib import Path
 
-from tests.harness import digest_of, request
+from tests.support.harness import digest_of, request
 
 
 def main(host: str, ca: str, password_file: str) -> None:

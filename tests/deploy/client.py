@@ -8,7 +8,7 @@ import ssl
 import sys
 import time
 
-from tests.harness import OCI_MANIFEST, UNREACHABLE, digest_of, image_manifest, request
+from tests.support.harness import OCI_MANIFEST, UNREACHABLE, digest_of, image_manifest, request
 
 
 def main(nodes):

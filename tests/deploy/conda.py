@@ -3,7 +3,7 @@
 import fcntl
 import subprocess
 
-from tests.harness import ROOT, require_program
+from tests.support.harness import ROOT, require_program
 
 HELM = "kubernetes-helm=3"
 

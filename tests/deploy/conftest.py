@@ -5,7 +5,7 @@ import subprocess
 import pytest
 
 from tests.deploy.sandbox import Sandbox
-from tests.harness import ROOT
+from tests.support.harness import ROOT
 
 
 def package(kind, build, directory):

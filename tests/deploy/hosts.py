@@ -3,8 +3,8 @@
 import shlex
 import sys
 
-from tests.harness.released import LATEST, released_binary
-from tests.packaging.empty_root import Packages, debian_root
+from tests.deploy.packaging.empty_root import Packages, debian_root
+from tests.support.harness.released import LATEST, released_binary
 
 # What the packages' maintainer scripts and an administrator would have done.
 PREPARE = """

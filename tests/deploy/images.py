@@ -5,7 +5,7 @@ import os
 import re
 import subprocess
 
-from tests.harness import OCI_MANIFEST, digest_of
+from tests.support.harness import OCI_MANIFEST, digest_of
 
 
 def write_image(layout, entrypoint, files=()):

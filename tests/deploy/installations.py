@@ -12,7 +12,7 @@ import yaml
 
 from tests.deploy import conda
 from tests.deploy.machines import Machine, Site
-from tests.harness import ROOT
+from tests.support.harness import ROOT
 
 
 class Installed(NamedTuple):

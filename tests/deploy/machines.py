@@ -8,8 +8,8 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from tests.harness import OCI_MANIFEST, SLACK, wait_for
-from tests.harness.netns import Network, Place
+from tests.support.harness import OCI_MANIFEST, SLACK, wait_for
+from tests.support.harness.netns import Network, Place
 
 NOBODY = ("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups")
 # Merged over each file, which otherwise stays as it was shipped.

@@ -8,7 +8,7 @@ import ssl
 import threading
 
 from tests.deploy.sandbox import ADDRESS
-from tests.harness import OCI_MANIFEST, digest_of
+from tests.support.harness import OCI_MANIFEST, digest_of
 
 
 def content_of(host):

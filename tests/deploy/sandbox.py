@@ -10,8 +10,8 @@ import tempfile
 import time
 from pathlib import Path
 
-from tests.harness import ROOT, SLACK, require, wait_for
-from tests.harness.released import unpack
+from tests.support.harness import ROOT, SLACK, require, wait_for
+from tests.support.harness.released import unpack
 
 ADDRESS, IPV6_ADDRESS = "10.88.0.1", "fd88::1"
 NAMESPACES = ["--net", "--mount", "--pid", "--uts", "--ipc", "--cgroup"]

@@ -4,8 +4,8 @@ import subprocess
 
 import pytest
 
-from tests.harness import ROOT, Production, random_bytes, write_layout
-from tests.harness.pulls import check_pull
+from tests.support.harness import ROOT, Production, random_bytes, write_layout
+from tests.support.harness.pulls import check_pull
 
 pytestmark = [pytest.mark.long, pytest.mark.alone, pytest.mark.timeout(3600)]
 

@@ -7,7 +7,7 @@ import pytest
 
 from tests.deploy import installations
 from tests.deploy.machines import NOBODY, Request, Site
-from tests.harness import ROOT, digest_of, image_manifest
+from tests.support.harness import ROOT, digest_of, image_manifest
 
 pytestmark = pytest.mark.needs("curl")
 

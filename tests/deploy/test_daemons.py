@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.harness import SLACK, Node, Production, wait_for
+from tests.support.harness import SLACK, Node, Production, wait_for
 
 
 @pytest.mark.cluster(agents=0, settings={"raft": {"adopt_after": "1s"}})

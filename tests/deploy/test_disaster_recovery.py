@@ -5,10 +5,10 @@ import sys
 
 import pytest
 
-from tests.backup import acceptance
 from tests.deploy.hosts import Host, boot, write_env
 from tests.deploy.sandbox import ADDRESS
-from tests.harness import random_bytes, write_layout
+from tests.process.backup import acceptance
+from tests.support.harness import random_bytes, write_layout
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(2400), pytest.mark.needs("systemd-nspawn", "sshd", "sudo")]
 SCRIPT = "./scripts/backup_recovery.sh"
@@ -23,7 +23,7 @@ def test_disaster_recovery(sandbox, deb):
     sandbox.write("node.yaml", json.dumps({"retention": acceptance.RETENTION, "remotes": remotes}))
     write_env(sandbox, nodes, [agent], NODE_CONFIG="node.yaml", BACKUP_DIR="/mnt/shared/kraken", AUTO_BACKUP="true", BACKUP_SCHEDULE="0 2 29 2 *")
     run("./scripts/production_deploy.sh")
-    check, remote_tag = f"{sys.executable} -B -m tests.backup.acceptance", f"curl -fs http://{ADDRESS}:15004/tags/team-c%2Fapp:moved"
+    check, remote_tag = f"{sys.executable} -B -m tests.process.backup.acceptance", f"curl -fs http://{ADDRESS}:15004/tags/team-c%2Fapp:moved"
     run(f"{check} fill {nodes[0]}")
     before, pid = json.loads(run(f"{check} answers {nodes[1]}")), agent.main_pid("agent")
     sandbox.wait(remote_tag)

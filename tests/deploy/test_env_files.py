@@ -6,7 +6,7 @@ import subprocess
 import pytest
 import yaml
 
-from tests.harness.released import released_binary
+from tests.support.harness.released import released_binary
 
 
 @pytest.fixture

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.harness import OCI_MANIFEST, Cluster, digest_of, request, wait_for
-from tests.harness.production import Production
-from tests.harness.upstream import Upstream
+from tests.support.harness import OCI_MANIFEST, Cluster, digest_of, request, wait_for
+from tests.support.harness.production import Production
+from tests.support.harness.upstream import Upstream
 
 
 @pytest.mark.sanitized

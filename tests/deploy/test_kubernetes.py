@@ -7,8 +7,8 @@ import pytest
 from tests.deploy import kubernetes
 from tests.deploy.images import hello_image
 from tests.deploy.kubernetes import IPV4, IPV6
-from tests.harness import ROOT
-from tests.harness.released import LATEST, released_binary
+from tests.support.harness import ROOT
+from tests.support.harness.released import LATEST, released_binary
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(2400), pytest.mark.needs("containerd", "runc", "iptables", "busybox", "skopeo")]
 CHART = ROOT / "deploy/helm"

@@ -13,7 +13,7 @@ import yaml
 
 from tests.deploy.images import hello_image
 from tests.deploy.sandbox import ADDRESS, Sandbox
-from tests.harness import ROOT
+from tests.support.harness import ROOT
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1200), pytest.mark.needs("containerd", "podman", "busybox", "go")]
 NEWEST = "v2.4.3"

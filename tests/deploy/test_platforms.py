@@ -7,8 +7,8 @@ import pytest
 from tests.deploy import conda
 from tests.deploy.hosts import boot, write_env
 from tests.deploy.images import hello_image
-from tests.harness import ROOT
-from tests.harness.upstream import certificate
+from tests.support.harness import ROOT
+from tests.support.harness.upstream import certificate
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1200)]
 
@@ -18,7 +18,7 @@ def test_the_rpm_runs_on_glibc_2_34_and_finds_red_hats_cas(sandbox, build):
     prefix = conda.install("sysroot_linux-64=2.34", "libgcc").parent
     hello_image(sandbox.directory / "root/image")
     pem = certificate(str(sandbox.directory), "upstream", "127.0.0.9", days=2)
-    serve = f"from tests.harness.upstream import *; Upstream('127.0.0.9', 443, '{pem}').image('v1', [b'layer']); time.sleep(600)"
+    serve = f"from tests.support.harness.upstream import *; Upstream('127.0.0.9', 443, '{pem}').image('v1', [b'layer']); time.sleep(600)"
     sandbox.start("upstream", f'python3 -B -c "{serve}"')
     sandbox.write("root/node.yaml", "raft: {shards: 2}\nregistry: {mirrors: [127.0.0.9]}")
     sandbox.run(f"""{ROOT}/scripts/package rpm --build {build} --to .

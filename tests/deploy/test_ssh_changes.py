@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from tests.deploy.hosts import add_released_package, boot, write_env
-from tests.harness.released import LATEST, RELEASES
+from tests.support.harness.released import LATEST, RELEASES
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800), pytest.mark.needs("systemd-nspawn", "sshd", "sudo")]
 DEPLOY = "./scripts/production_deploy.sh"

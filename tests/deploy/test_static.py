@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from tests.deploy import conda
-from tests.harness import ROOT
+from tests.support.harness import ROOT
 
 pytestmark = pytest.mark.full
 

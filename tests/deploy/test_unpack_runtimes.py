@@ -6,8 +6,8 @@ import pytest
 
 from tests.deploy.hosts import boot, write_env
 from tests.deploy.images import hello_image
-from tests.harness import digest_of
-from tests.harness.peers import field
+from tests.support.harness import digest_of
+from tests.support.harness.peers import field
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("containerd", "runc", "busybox")]
 NAME = "kraken.test/team/app"

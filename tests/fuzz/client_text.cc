@@ -9,8 +9,8 @@
 #include "src/core/json_shape.h"
 #include "src/core/manifest.h"
 #include "src/core/metainfo.h"
-#include "src/registry/handlers.h"
-#include "src/tracker/announce.h"
+#include "src/node/tracker/announce.h"
+#include "src/registry/oci/handlers.h"
 #include "tests/fuzz/target.h"
 
 using namespace kraken;

@@ -4,8 +4,8 @@
 #include <array>
 #include <map>
 
-#include "src/metadata/state/describe.h"
-#include "src/metadata/state/machine.h"
+#include "src/node/metadata/state/describe.h"
+#include "src/node/metadata/state/machine.h"
 #include "storage/kv/memory/memory_store.h"
 #include "tests/fuzz/input.h"
 

@@ -2,13 +2,13 @@
 
 #include <algorithm>
 
-#include "src/access/htpasswd.h"
-#include "src/access/issuers.h"
-#include "src/access/pattern_set.h"
-#include "src/access/review.h"
 #include "src/core/base64.h"
 #include "src/core/repository_pattern.h"
 #include "src/net/loop.h"
+#include "src/node/access/htpasswd.h"
+#include "src/node/access/issuers.h"
+#include "src/registry/auth/pattern_set.h"
+#include "src/registry/auth/review.h"
 #include "tests/fuzz/pki.h"
 #include "tests/fuzz/target.h"
 

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from xml.etree import ElementTree
 
-from tests.harness import ROOT
+from tests.support.harness import ROOT
 
 GTEST_CASE = re.compile(r"^\s*(?:TYPED_)?TEST(?:_[FP])?\(\s*(\w+),\s*(\w+)\s*\)", re.MULTILINE)
 PYTHON_CASE = re.compile(r"^def (test_\w+)", re.MULTILINE)

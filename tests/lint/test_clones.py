@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.harness import ROOT
 from tests.lint import new_files
+from tests.support.harness import ROOT
 
 HEADER = "CMakeFiles/kraken_precompiled_product.dir/cmake_pch.hxx.pch"
 GROUP = "src/base/CMakeFiles/kraken_src_base.dir/__/__/unity/kraken_src_base/assert/unit.cc.o"

@@ -4,7 +4,7 @@ import os
 import shutil
 import subprocess
 
-from tests.harness import ROOT
+from tests.support.harness import ROOT
 
 PROJECT = """
 cmake_minimum_required(VERSION 3.25)

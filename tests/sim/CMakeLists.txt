@@ -22,7 +22,7 @@ set_tests_properties(sim_raft_mutants PROPERTIES TIMEOUT 600 LABELS "sim;mutants
 kraken_library(kraken_tests_sim_clients
   SOURCES whole/backing.cc whole/backing_process.cc whole/blobs.cc whole/bucket.cc whole/cached_images.cc whole/handlers.cc whole/images.cc
           whole/kept_tags.cc whole/mutants.cc whole/old_images.cc whole/undeleted_tags.cc
-  DEPS kraken_consensus_group kraken_src_metadata kraken_src_metadata_state kraken_src_migrations kraken_src_tasks kraken_src_ring kraken_tests_sim_hooks)
+  DEPS kraken_consensus_group kraken_src_node_metadata kraken_src_node_metadata_state kraken_src_node_migrations kraken_src_node_upkeep kraken_src_core kraken_tests_sim_hooks)
 if(KRAKEN_LTO)
   target_compile_options(kraken_tests_sim_clients PRIVATE ${KRAKEN_OPTIONS_tests})
   set_target_properties(kraken_tests_sim_clients PROPERTIES KRAKEN_CODE "")  # the product's precompiled header is optimised
@@ -33,7 +33,7 @@ kraken_executable(kraken_sim
   SOURCES whole/history.cc whole/membership.cc whole/store.cc whole/oracle.cc
           whole/cluster.cc whole/cluster_held.cc whole/drills.cc whole/links.cc whole/main.cc whole/node.cc whole/operator.cc whole/port.cc whole/process.cc
           whole/snapshots.cc whole/sockets.cc whole/threads.cc
-  DEPS kraken_consensus_group kraken_src_metadata_state kraken_tests_sim_clients)
+  DEPS kraken_consensus_group kraken_src_node_metadata_state kraken_tests_sim_clients)
 kraken_optimize(kraken_sim)
 # A simulated node must neither end the simulator nor log in real time, so whole/process.cc replaces end_process and log::write.
 set(end_process _ZN6kraken11end_processESt17basic_string_viewIcSt11char_traitsIcEES3_)

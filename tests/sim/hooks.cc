@@ -7,8 +7,8 @@
 #include "consensus/group/mutants.h"
 #include "consensus/raft/assert.h"
 #include "consensus/raft/mutants.h"
-#include "src/blobs/mutants.h"
-#include "src/metadata/state/mutants.h"
+#include "src/node/blobs/mutants.h"
+#include "src/node/metadata/state/mutants.h"
 
 namespace kraken {
 

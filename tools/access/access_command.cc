@@ -3,7 +3,7 @@
 #include <CLI/CLI.hpp>
 
 #include "config/load.h"
-#include "src/access/explain.h"
+#include "src/node/access/explain.h"
 #include "tools/access/rights.h"
 #include "tools/command.h"
 #include "tools/diagnose/commands.h"

@@ -4,8 +4,8 @@
 #include <nlohmann/json.hpp>
 
 #include "config/host.h"
-#include "src/client/target.h"
 #include "tools/access/sso.h"
+#include "tools/client/target.h"
 #include "tools/command.h"
 
 namespace kraken::tools {

@@ -3,7 +3,7 @@
 
 #include <optional>
 
-#include "src/client/target.h"
+#include "tools/client/target.h"
 #include "tools/credentials.h"
 
 namespace kraken::tools {

@@ -7,9 +7,9 @@
 #include <fstream>
 #include <vector>
 
-#include "src/access/join_client.h"
 #include "src/api/registry.h"
 #include "src/base/printable.h"
+#include "src/registry/auth/join_client.h"
 #include "tools/confirm.h"
 
 namespace kraken::tools {

@@ -3,13 +3,13 @@
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
-#include "src/access/subject.h"
-#include "src/access/tokens.h"
 #include "src/api/admin.h"
 #include "src/api/registry.h"
 #include "src/base/printable.h"
 #include "src/core/base64.h"
 #include "src/core/json_text.h"
+#include "src/node/access/subject.h"
+#include "src/node/access/tokens.h"
 #include "tools/access/login_authority.h"
 #include "tools/access/sso.h"
 #include "tools/admin_session.h"

@@ -7,8 +7,6 @@
 #include "config/issuers.h"
 #include "http/client.h"
 #include "http/url.h"
-#include "src/access/subject.h"
-#include "src/access/tokens.h"
 #include "src/api/registry.h"
 #include "src/base/printable.h"
 #include "src/base/rng.h"
@@ -18,6 +16,8 @@
 #include "src/net/deadline.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
+#include "src/node/access/subject.h"
+#include "src/node/access/tokens.h"
 #include "tools/caller.h"
 
 namespace kraken::tools {

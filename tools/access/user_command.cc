@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "src/access/htpasswd.h"
 #include "src/base/printable.h"
 #include "src/core/base64.h"
+#include "src/node/access/htpasswd.h"
 #include "tools/access/rights.h"
 #include "tools/command.h"
 #include "tools/credentials.h"

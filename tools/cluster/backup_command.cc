@@ -1,4 +1,4 @@
-// kraken backup. A node does the work (src/backup); this prints it.
+// kraken backup. A node does the work (src/node/backup); this prints it.
 
 #include "tools/cluster/backup_command.h"
 
@@ -9,7 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "config/values.h"
-#include "src/backup/messages.h"
+#include "src/api/messages/backup.h"
 #include "src/base/printable.h"
 #include "src/core/repository_pattern.h"
 #include "tools/admin_session.h"

@@ -1,7 +1,7 @@
 #pragma once
 // What `kraken backup`, its drill and `kraken repair images` share. Threads: main's alone.
 
-#include "src/backup/request.h"
+#include "src/api/messages/backup_request.h"
 #include "tools/command.h"
 
 namespace kraken::tools {

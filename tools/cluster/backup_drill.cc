@@ -9,9 +9,9 @@
 
 #include "src/base/file.h"
 #include "src/base/log.h"
-#include "src/deploy/pki.h"
 #include "src/node/node.h"
 #include "tools/cluster/backup_command.h"
+#include "tools/deploy/pki.h"
 #include "tools/host_config.h"
 #include "tools/run/signals.h"
 

@@ -1,6 +1,6 @@
 #include "tools/cluster/backup_results.h"
 
-#include "src/backup/messages.h"
+#include "src/api/messages/backup.h"
 #include "src/base/printable.h"
 #include "tools/command.h"
 

@@ -4,8 +4,8 @@
 #include <nlohmann/json.hpp>
 
 #include "config/load.h"
+#include "src/node/offline/repair.h"
 #include "src/node/placement.h"
-#include "src/offline_repair/repair.h"
 #include "tools/cluster/blob_repair.h"
 #include "tools/host_config.h"
 

@@ -16,7 +16,7 @@
 #include "config/load.h"
 #include "consensus/group/recovery.h"
 #include "src/base/file.h"
-#include "src/offline_repair/blob_directory.h"
+#include "src/node/offline/blob_directory.h"
 #include "storage/kv/rocksdb/failed_exits.h"
 #include "storage/kv/rocksdb/open.h"
 #include "storage/kv/set_aside.h"

@@ -5,8 +5,8 @@
 
 #include "config/load.h"
 #include "src/core/digest.h"
-#include "src/ring/hrw.h"
-#include "src/ring/ring.h"
+#include "src/core/ring/hrw.h"
+#include "src/core/ring/ring.h"
 #include "tools/admin_session.h"
 #include "tools/command.h"
 #include "tools/host_config.h"

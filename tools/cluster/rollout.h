@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "src/admin/health/status_messages.h"
+#include "src/api/messages/status.h"
 
 namespace kraken::tools {
 

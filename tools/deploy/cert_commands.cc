@@ -4,8 +4,8 @@
 #include <nlohmann/json.hpp>
 
 #include "src/base/file.h"
-#include "src/deploy/pki.h"
 #include "tools/command.h"
+#include "tools/deploy/pki.h"
 #include "tools/run/kubernetes.h"
 #include "tools/run/signals.h"
 

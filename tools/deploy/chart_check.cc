@@ -4,9 +4,9 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "src/deploy/goal.h"
 #include "tools/admin_session.h"
 #include "tools/command.h"
+#include "tools/deploy/goal.h"
 #include "tools/host_config.h"
 #include "tools/run/kubernetes.h"
 

@@ -4,9 +4,9 @@
 
 #include "src/base/file.h"
 #include "src/base/printable.h"
-#include "src/deploy/plan.h"
-#include "src/deploy/render.h"
 #include "tools/command.h"
+#include "tools/deploy/plan.h"
+#include "tools/deploy/render.h"
 
 namespace kraken::tools {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <CLI/CLI.hpp>
 
-#include "src/artifact/single_file.h"
 #include "src/base/printable.h"
 #include "src/base/rng.h"
+#include "src/core/artifact/single_file.h"
 #include "tools/asked.h"
 #include "tools/command.h"
 #include "tools/images/registry_access.h"

@@ -2,8 +2,8 @@
 // The doctor's requests, with the CLI's credentials. Threads: the main thread.
 
 #include "config/host.h"
-#include "src/doctor/doctor.h"
 #include "tools/admin_session.h"
+#include "tools/doctor/doctor.h"
 
 namespace kraken::tools {
 

@@ -2,7 +2,7 @@
 
 #include <CLI/CLI.hpp>
 
-#include "src/admin/health/problems.h"
+#include "src/node/health/problems.h"
 #include "tools/diagnose/commands.h"
 
 namespace kraken::tools {

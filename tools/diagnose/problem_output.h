@@ -2,7 +2,7 @@
 // How commands print problems.
 // Threads: the main thread.
 
-#include "src/admin/health/problems.h"
+#include "src/node/health/problems.h"
 
 namespace kraken::tools {
 

@@ -6,7 +6,7 @@
 #include <fstream>
 #include <thread>
 
-#include "src/agent/swarm_messages.h"
+#include "src/api/messages/swarm.h"
 #include "src/base/json_fields.h"
 #include "tools/asked.h"
 #include "tools/command.h"

@@ -1,15 +1,15 @@
-// kraken push and kraken pull: a directory or an OCI image layout to a registry and back (src/client).
+// kraken push and kraken pull: a directory or an OCI image layout to a registry and back (tools/client).
 
 #include <CLI/CLI.hpp>
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "src/client/archive.h"
-#include "src/client/directory.h"
-#include "src/client/layout.h"
-#include "src/hub/names.h"
+#include "tools/client/archive.h"
+#include "tools/client/directory.h"
+#include "tools/client/layout.h"
+#include "src/registry/hub/names.h"
 #include "src/net/program.h"
-#include "src/registry/mirror_request.h"
+#include "src/registry/oci/mirror_request.h"
 #include "tools/access/docker_credentials.h"
 #include "tools/asked.h"
 #include "tools/caller.h"

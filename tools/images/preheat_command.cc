@@ -9,7 +9,7 @@
 #include "src/api/teams.h"
 #include "src/base/file.h"
 #include "src/base/printable.h"
-#include "src/hub/names.h"
+#include "src/registry/hub/names.h"
 #include "tools/admin_session.h"
 #include "tools/asked.h"
 #include "tools/image_names.h"

@@ -11,7 +11,7 @@
 #include <thread>
 
 #include "src/base/clock.h"
-#include "src/client/transfer.h"
+#include "tools/client/transfer.h"
 
 namespace kraken::tools {
 

@@ -2,7 +2,7 @@
 // A registry client with the CLI's credentials (credentials.h). Blocks.
 // Threads: the main thread.
 
-#include "src/client/registry.h"
+#include "tools/client/registry.h"
 
 namespace kraken::tools {
 

@@ -1,8 +1,8 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 
-#include "src/inspect/check.h"
 #include "tools/asked.h"
+#include "tools/inspect/check.h"
 #include "tools/inspect/rows.h"
 
 namespace kraken::tools {

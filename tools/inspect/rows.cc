@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <limits>
 
-#include "src/admin/inspect/inspect_requests.h"
+#include "src/node/offline/inspect_requests.h"
 #include "storage/kv/rocksdb/open.h"
 #include "storage/kv/rocksdb/tables.h"
 

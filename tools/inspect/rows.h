@@ -1,8 +1,8 @@
 #pragma once
 // `kraken inspect scan`, `get` and `dump`. Each returns the exit code.
 
-#include "src/inspect/source.h"
 #include "tools/command.h"
+#include "tools/inspect/source.h"
 
 namespace kraken::tools::inspect {
 

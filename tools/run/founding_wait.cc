@@ -1,10 +1,10 @@
 #include "tools/run/founding_wait.h"
 
 #include "config/load.h"
-#include "src/access/founding/founding.h"
 #include "src/base/backoff.h"
 #include "src/base/log.h"
 #include "src/base/printable.h"
+#include "src/node/access/founding/founding.h"
 #include "src/node/placement.h"
 #include "tools/command.h"
 #include "tools/run/narrator.h"

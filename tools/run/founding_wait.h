@@ -1,5 +1,5 @@
 #pragma once
-// The start of a node with generated certificates, until it has the cluster's CA (src/access/founding/founding.h).
+// The start of a node with generated certificates, until it has the cluster's CA (src/node/access/founding/founding.h).
 // Threads: main, with the stop signals blocked.
 
 #include <optional>

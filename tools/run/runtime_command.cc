@@ -6,10 +6,6 @@
 #include <sstream>
 
 #include "config/registry_name.h"
-#include "src/runtime/changes.h"
-#include "src/runtime/restart.h"
-#include "src/runtime/selection.h"
-#include "src/runtime/snapshotters.h"
 #include "tools/asked.h"
 #include "tools/command.h"
 #include "tools/confirm.h"
@@ -17,6 +13,10 @@
 #include "tools/run/kubernetes.h"
 #include "tools/run/signals.h"
 #include "tools/run/unpack_command.h"
+#include "tools/runtime/changes.h"
+#include "tools/runtime/restart.h"
+#include "tools/runtime/selection.h"
+#include "tools/runtime/snapshotters.h"
 
 namespace kraken::tools {
 namespace runtime {

@@ -6,10 +6,10 @@
 #include <thread>
 
 #include "config/host.h"
+#include "src/agent/unpack/worker.h"
 #include "src/api/uber.h"
 #include "src/base/log.h"
 #include "src/base/printable.h"
-#include "src/unpack/worker.h"
 #include "tools/caller.h"
 #include "tools/host_config.h"
 #include "tools/run/signals.h"

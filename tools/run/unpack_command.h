@@ -1,5 +1,6 @@
 #pragma once
-// `kraken runtime unpack`, the process that holds the container runtime's socket (src/unpack). Threads: the main one.
+// `kraken runtime unpack`, the process that holds the container runtime's socket (src/agent/unpack). Threads: the main
+// one.
 
 #include "tools/command.h"
 

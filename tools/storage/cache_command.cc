@@ -4,7 +4,7 @@
 
 #include <CLI/CLI.hpp>
 
-#include "src/hub/names.h"
+#include "src/registry/hub/names.h"
 #include "tools/admin_session.h"
 #include "tools/image_names.h"
 #include "tools/teams/team_output.h"

@@ -4,7 +4,7 @@
 #include <cstdio>
 #include <nlohmann/json.hpp>
 
-#include "src/admin/content/upkeep_messages.h"
+#include "src/api/messages/upkeep.h"
 #include "tools/admin_session.h"
 #include "tools/command.h"
 #include "tools/confirm.h"

@@ -3,8 +3,8 @@
 #include <CLI/CLI.hpp>
 #include <thread>
 
+#include "src/api/messages/jobs.h"
 #include "src/base/printable.h"
-#include "src/jobs/record.h"
 #include "tools/admin_session.h"
 
 namespace kraken::tools {

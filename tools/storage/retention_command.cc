@@ -5,8 +5,8 @@
 
 #include "config/expression.h"
 #include "config/values.h"
+#include "src/api/messages/retention.h"
 #include "src/base/printable.h"
-#include "src/tasks/stored_retention.h"
 #include "tools/admin_session.h"
 #include "tools/command.h"
 #include "tools/confirm.h"

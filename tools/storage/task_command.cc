@@ -3,7 +3,7 @@
 #include <CLI/CLI.hpp>
 #include <cstdio>
 
-#include "src/admin/content/upkeep_messages.h"
+#include "src/api/messages/upkeep.h"
 #include "tools/admin_session.h"
 #include "tools/command.h"
 

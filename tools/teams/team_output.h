@@ -1,8 +1,8 @@
 #pragma once
-// What the commands for src/teams share. Threads: main's alone.
+// What the commands for src/node/teams share. Threads: main's alone.
 
+#include "src/api/messages/teams.h"
 #include "src/api/teams.h"
-#include "src/teams/messages.h"
 #include "tools/admin_session.h"
 
 namespace kraken::tools {

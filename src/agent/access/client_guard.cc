@@ -4,14 +4,14 @@
 #include "http/browsers.h"
 #include "http/errors.h"
 #include "http/forwarded.h"
-#include "src/access/decision.h"
-#include "src/access/pattern_set.h"
-#include "src/access/token_route.h"
 #include "src/api/registry.h"
 #include "src/net/deadline.h"
-#include "src/registry/answers.h"
-#include "src/registry/mirror_request.h"
-#include "src/registry/rules.h"
+#include "src/node/access/decision.h"
+#include "src/node/access/token_route.h"
+#include "src/registry/auth/pattern_set.h"
+#include "src/registry/oci/answers.h"
+#include "src/registry/oci/mirror_request.h"
+#include "src/registry/oci/rules.h"
 
 namespace kraken::agent {
 namespace {

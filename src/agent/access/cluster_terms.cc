@@ -8,7 +8,7 @@
 namespace kraken::agent {
 namespace {
 
-/// Of the response in src/tracker/agents.h.
+/// Of the response in src/node/tracker/agents.h.
 struct ToldTerms {
   struct Peers {
     std::string access{}, encryption{};

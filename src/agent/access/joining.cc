@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "config/host.h"
-#include "src/access/join_client.h"
 #include "src/agent/cluster/known_nodes.h"
 #include "src/api/registry.h"
 #include "src/base/backoff.h"
@@ -21,6 +20,7 @@
 #include "src/net/issue.h"
 #include "src/net/signature.h"
 #include "src/net/x509.h"
+#include "src/registry/auth/join_client.h"
 
 namespace kraken::agent {
 

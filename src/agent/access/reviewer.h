@@ -4,10 +4,10 @@
 
 #include <string>
 
-#include "src/access/guesses.h"
-#include "src/access/review.h"
 #include "src/agent/cluster/cluster.h"
 #include "src/base/ttl_cache.h"
+#include "src/registry/auth/guesses.h"
+#include "src/registry/auth/review.h"
 
 namespace kraken::agent {
 

@@ -2,10 +2,10 @@
 // Has a node check each request for a private upstream image, which also lends it the pull secret. Earlier verdicts
 // stand in while the nodes or the upstream are down. Threads: any loop.
 
-#include "src/access/guesses.h"
-#include "src/access/secret_review.h"
 #include "src/agent/cluster/cluster.h"
 #include "src/base/ttl_cache.h"
+#include "src/registry/auth/guesses.h"
+#include "src/registry/auth/secret_review.h"
 
 namespace kraken::agent {
 

@@ -1,8 +1,8 @@
 #include "src/agent/access/trust_follower.h"
 
-#include "src/access/review.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
+#include "src/registry/auth/review.h"
 
 namespace kraken::agent {
 namespace {

@@ -5,12 +5,12 @@
 #include <filesystem>
 #include <string>
 
-#include "src/access/trust_list.h"
 #include "src/agent/access/peer_access.h"
 #include "src/agent/cluster/cluster.h"
 #include "src/base/rng.h"
 #include "src/net/file_pool.h"
 #include "src/net/trust.h"
+#include "src/registry/auth/trust_list.h"
 
 namespace kraken::agent {
 

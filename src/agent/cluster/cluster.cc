@@ -9,7 +9,7 @@
 #include "src/base/rng.h"
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"
-#include "src/registry/answers.h"
+#include "src/registry/oci/answers.h"
 
 namespace kraken::agent {
 
@@ -64,7 +64,7 @@ net::Task<p2p::AnnounceReply> Cluster::announce(InfoHash infohash, Digest digest
   NodeRequest question{
       .method = http::Method::kPost,
       .target = "/announce/" + infohash.hex(),
-      // Ours: a node then hands out one holder first and leaves the rest to the swarm (src/tracker/routes.h).
+      // Ours: a node then hands out one holder first and leaves the rest to the swarm (src/node/tracker/routes.h).
       .headers = {{"Content-Type", "application/json"}, {"Kraken-Swarm", "1"}},
       .body = body.dump(),
       .key = digest.prefix(),

@@ -13,10 +13,10 @@
 #include "src/agent/cluster/node_requests.h"
 #include "src/core/bundle.h"
 #include "src/core/names.h"
-#include "src/hub/imports.h"
+#include "src/registry/hub/imports.h"
 #include "src/net/deadline.h"
 #include "src/p2p/announcer.h"
-#include "src/registry/registry.h"
+#include "src/registry/oci/registry.h"
 
 namespace kraken::agent {
 
@@ -130,9 +130,9 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
   net::Task<void> build_index_ready();
   net::Task<void> tracker_ready();
   /// Says to one node, the same one while it answers, that this agent runs, and gives its answer
-  /// (src/tracker/agents.h). kNotFound: Uber Kraken's trackers lack this route.
+  /// (src/node/tracker/agents.h). kNotFound: Uber Kraken's trackers lack this route.
   net::Task<std::string> tell(std::string presence, std::size_t key);
-  /// A request of src/access/review.h or src/preheat/protocol.h. kNotFound: the node does not serve that path.
+  /// A request of src/registry/auth/review.h or src/api/messages/preheat.h. kNotFound: the node does not serve that path.
   /// Without a key it goes to the node of `tell`.
   net::Task<std::string> post_tracker(std::string path, std::string body, std::optional<std::size_t> key = {},
                                       NodeRequest::Kind kind = {});

@@ -1,4 +1,4 @@
-// Cluster's requests for many blobs at once (src/tracker/batches.h).
+// Cluster's requests for many blobs at once (src/node/tracker/batches.h).
 
 #include <map>
 #include <nlohmann/json.hpp>

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "src/agent/cluster/known_nodes.h"
-#include "src/ring/hrw.h"
+#include "src/core/ring/hrw.h"
 
 namespace kraken::agent {
 

@@ -10,7 +10,7 @@
 #include "src/agent/cluster/cluster.h"
 #include "src/agent/names/tag_memory.h"
 #include "src/net/file_pool.h"
-#include "src/registry/registry.h"
+#include "src/registry/oci/registry.h"
 
 namespace kraken::agent {
 

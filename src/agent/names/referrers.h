@@ -11,7 +11,7 @@
 
 #include "src/agent/cluster/cluster.h"
 #include "src/net/file_pool.h"
-#include "src/registry/registry.h"
+#include "src/registry/oci/registry.h"
 
 namespace kraken::agent {
 

@@ -15,9 +15,9 @@
 #include "src/agent/cluster/neighbours.h"
 #include "src/agent/names/named_blobs.h"
 #include "src/agent/sources/small_blobs.h"
-#include "src/content/source.h"
 #include "src/core/manifest.h"
 #include "src/p2p/download.h"
+#include "src/registry/content/source.h"
 
 namespace kraken::agent {
 

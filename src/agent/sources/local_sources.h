@@ -2,7 +2,7 @@
 // Blobs that this host has whole: in the cache, or in memory on their way there. Threads: one owner each, on any loop.
 
 #include "src/agent/cache/storage.h"
-#include "src/content/source.h"
+#include "src/registry/content/source.h"
 
 namespace kraken::agent {
 

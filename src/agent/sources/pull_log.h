@@ -10,8 +10,8 @@
 #include <string>
 
 #include "src/base/metrics.h"
-#include "src/content/source.h"
 #include "src/core/digest.h"
+#include "src/registry/content/source.h"
 
 namespace kraken::agent {
 

@@ -38,7 +38,7 @@ void Fleet::poll(std::uint32_t member) {
   if (hosts_[members_[member].host].gone) return;
   const Bitfield& hashed = members_[source_of(static_cast<std::uint32_t>(member % layers_.size()))].swarm.have();
   members_[member].swarm.want(queue_.now(), hashed);
-  // As src/blobs/reading/describer.cc.
+  // As src/node/blobs/reading/describer.cc.
   const Duration gathering = std::chrono::microseconds(std::clamp(100 * shape_.hosts, 25'000U, 1'000'000U));
   if (!hashed.all()) queue_.after(gathering + 2 * shape_.latency, Kind::kPoll, member);
   settle(member);

@@ -9,7 +9,7 @@
 #include "config/config.h"
 #include "src/core/metainfo.h"
 #include "src/core/zone.h"
-#include "src/tracker/handout.h"
+#include "src/node/tracker/handout.h"
 
 namespace kraken::swarm_sim {
 

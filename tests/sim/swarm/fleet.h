@@ -16,9 +16,9 @@
 
 #include "src/base/clock.h"
 #include "src/base/rng.h"
+#include "src/node/tracker/peer_index.h"
 #include "src/p2p/swarm/giver.h"
 #include "src/p2p/swarm/swarm.h"
-#include "src/tracker/peer_index.h"
 #include "tests/sim/swarm/event_queue.h"
 #include "tests/sim/swarm/shape.h"
 

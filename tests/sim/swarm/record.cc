@@ -1,4 +1,4 @@
-// A simulated fleet as a node would show it (src/admin/health/swarm.h).
+// A simulated fleet as a node would show it (src/node/health/swarm.h).
 
 #include <nlohmann/json.hpp>
 #include <ostream>

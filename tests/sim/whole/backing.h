@@ -1,6 +1,6 @@
-// Write-back and eviction on every node, by the product's own steps (src/tasks/write_back.h,
-// src/blobs/backends/backing.h), with a bucket behind them. Repositories whose names begin with a b are kept there too.
-// What must hold (docs/guides/backends.md), checked after each entry and each change in the bucket:
+// Write-back and eviction on every node, by the product's own steps (src/node/upkeep/write_back.h,
+// src/node/blobs/backends/backing.h), with a bucket behind them. Repositories whose names begin with a b are kept there
+// too. What must hold (docs/guides/backends.md), checked after each entry and each change in the bucket:
 //
 // 22 copies there   a blob is recorded there only while the bucket has it whole; and only then its last copy here may
 // go 23 tags there     no tag in the bucket names what is not there; once a tag's write-back has ended, or its

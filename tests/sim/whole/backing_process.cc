@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "src/blobs/backends/backing.h"
+#include "src/node/blobs/backends/backing.h"
 
 namespace kraken::sim::whole {
 
@@ -93,7 +93,7 @@ net::Task<void> Backing::Process::write_blob(Digest digest) {
   for (const Holder& holder : found.row->holders) {
     for (size_t i = 0; i < world.nodes.size(); i++) {
       if (store_of(i) != holder.store) continue;
-      // Who has left the ring has given its blobs away (src/tasks/repair.h): nodes here share them instead.
+      // Who has left the ring has given its blobs away (src/node/upkeep/repair.h): nodes here share them instead.
       if (all.world_.membership.in_ring(i) && all.process(i) == nullptr) continue;
       const std::shared_ptr<Process> at = all.world_.membership.in_ring(i) ? all.processes_[i] : self;
       auto brought =

@@ -1,5 +1,5 @@
-// One process of a node, as far as backends go: it runs tasks as src/tasks/executor.cc does, and lets copies go as
-// src/blobs/upkeep/evictor.cc does. A killed one does nothing more, though what it had sent may still arrive.
+// One process of a node, as far as backends go: it runs tasks as src/node/upkeep/executor.cc does, and lets copies go
+// as src/node/blobs/upkeep/evictor.cc does. A killed one does nothing more, though what it had sent may still arrive.
 #pragma once
 
 #include <algorithm>
@@ -10,7 +10,7 @@
 #include <set>
 #include <string>
 
-#include "src/tasks/write_back.h"
+#include "src/node/upkeep/write_back.h"
 #include "storage/backend/backends.h"
 #include "tests/sim/whole/backing.h"
 #include "tests/sim/whole/blobs.h"

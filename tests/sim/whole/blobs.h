@@ -3,7 +3,7 @@
 
 #include <optional>
 
-#include "src/metadata/client.h"
+#include "src/node/metadata/client.h"
 
 namespace kraken::sim::whole {
 

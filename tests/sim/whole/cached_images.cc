@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
-#include "src/migrations/count_usage.h"
-#include "src/tasks/cache_expiry.h"
-#include "src/tasks/garbage_run.h"
-#include "src/tasks/leftovers.h"
-#include "src/tasks/usage.h"
+#include "src/node/migrations/count_usage.h"
+#include "src/node/upkeep/cache_expiry.h"
+#include "src/node/upkeep/garbage_run.h"
+#include "src/node/upkeep/leftovers.h"
+#include "src/node/upkeep/usage.h"
 #include "tests/sim/violation.h"
 #include "tests/sim/whole/blobs.h"
 

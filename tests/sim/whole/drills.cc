@@ -1,7 +1,7 @@
 #include "tests/sim/whole/drills.h"
 
 #include "src/base/fatal.h"
-#include "src/metadata/state/tables.h"
+#include "src/node/metadata/state/tables.h"
 #include "tests/sim/whole/process.h"
 
 namespace kraken::sim::whole {

@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "src/metadata/client.h"
-#include "src/metadata/manifest_push.h"
+#include "src/node/metadata/client.h"
+#include "src/node/metadata/manifest_push.h"
 #include "src/net/task.h"
 #include "tests/sim/whole/backing.h"
 #include "tests/sim/whole/blobs.h"

@@ -2,7 +2,7 @@
 //
 // 14 linearizable  each linearizable read, and each write, takes effect behind everything of its shard that was answered before it
 //                  began (the log is the witness); and per tag the history as clients saw it has an explanation (the search of
-//                  tests/history), pending operations resolved from the log exactly
+//                  tests/support/history), pending operations resolved from the log exactly
 // 15 durability    an acknowledged proposal was executed, with the result that was told; a refused one never is
 // 17 tasks         a standing claim is nobody else's; no task is gone before it was finished
 // 18 metainfo      of a digest never changes
@@ -15,8 +15,8 @@
 #include <string>
 #include <vector>
 
-#include "src/metadata/client.h"
-#include "tests/history/register_model.h"
+#include "src/node/metadata/client.h"
+#include "tests/support/history/register_model.h"
 #include "tests/sim/event_queue.h"
 #include "tests/sim/whole/oracle.h"
 

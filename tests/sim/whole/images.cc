@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "src/metadata/manifest_push.h"
-#include "src/metadata/ref_sweeper.h"
-#include "src/metadata/state/machine.h"
-#include "src/tasks/garbage_run.h"
+#include "src/node/metadata/manifest_push.h"
+#include "src/node/metadata/ref_sweeper.h"
+#include "src/node/metadata/state/machine.h"
+#include "src/node/upkeep/garbage_run.h"
 #include "tests/sim/whole/blobs.h"
 #include "tests/sim/whole/old_images.h"
 

@@ -14,7 +14,7 @@
 #include <set>
 #include <vector>
 
-#include "src/metadata/client.h"
+#include "src/node/metadata/client.h"
 #include "tests/sim/whole/oracle.h"
 
 namespace kraken::sim::whole {

@@ -7,7 +7,7 @@
 #include <map>
 #include <string>
 
-#include "src/metadata/client.h"
+#include "src/node/metadata/client.h"
 #include "tests/sim/whole/oracle.h"
 
 namespace kraken::sim::whole {

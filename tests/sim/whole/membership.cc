@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "consensus/raft/quorum.h"
-#include "src/ring/hrw.h"
+#include "src/core/ring/hrw.h"
 
 namespace kraken::sim::whole {
 

@@ -32,7 +32,7 @@ using raft::ReplicaId;
 
 std::string label_of(size_t node);
 size_t node_of(std::string_view label);
-/// Weighted HRW as production's (src/ring).
+/// Weighted HRW as production's (src/core/ring).
 std::vector<std::string> hrw(std::span<const group::Member> members, std::string_view key);
 /// Hashstate of nodes with these weights.
 WishNode wish_of(size_t node, double weight);

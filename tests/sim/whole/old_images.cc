@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include "src/core/manifest.h"
-#include "src/metadata/manifest_push.h"
-#include "src/migrations/walk.h"
+#include "src/node/metadata/manifest_push.h"
+#include "src/node/migrations/walk.h"
 #include "tests/sim/whole/blobs.h"
 
 namespace kraken::sim::whole {

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "src/metadata/client.h"
+#include "src/node/metadata/client.h"
 
 namespace kraken::sim::whole {
 

@@ -36,7 +36,7 @@
 
 #include "consensus/group/storage/apply_turn.h"
 #include "consensus/raft/core.h"
-#include "src/metadata/machine.h"
+#include "src/node/metadata/machine.h"
 #include "tests/sim/violation.h"
 #include "tests/sim/whole/membership.h"
 #include "tests/sim/whole/store.h"

@@ -5,8 +5,8 @@
 #include <memory>
 #include <utility>
 
-#include "src/metadata/client.h"
 #include "src/net/task.h"
+#include "src/node/metadata/client.h"
 #include "tests/sim/whole/node.h"
 
 namespace kraken::sim::whole {

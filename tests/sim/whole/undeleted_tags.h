@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "src/metadata/client.h"
+#include "src/node/metadata/client.h"
 #include "tests/sim/whole/oracle.h"
 
 namespace kraken::sim::whole {

@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <vector>
 
-#include "src/metadata/state/commands.h"
-#include "src/metadata/state/queries.h"
+#include "src/node/metadata/state/commands.h"
+#include "src/node/metadata/state/queries.h"
 
 namespace kraken::metadata::state::released {
 namespace {

@@ -8,7 +8,7 @@
 
 namespace kraken::golden {
 
-GoldenFile::GoldenFile(const std::string& name) : path_("tests/golden/" + name) {
+GoldenFile::GoldenFile(const std::string& name) : path_("tests/support/golden/" + name) {
   std::ifstream in(path_);
   EXPECT_TRUE(in.is_open()) << "cannot open " << path_ << "; run this test from the repository root";
   for (std::string line; std::getline(in, line);) {

@@ -1,5 +1,5 @@
 #pragma once
-// Compares encodings with a file in tests/golden. Each line is a name, a space and a value.
+// Compares encodings with a file in tests/support/golden. Each line is a name, a space and a value.
 // There is no rewrite option: released bytes never change. A missing line is printed so that it can be added.
 
 #include <map>

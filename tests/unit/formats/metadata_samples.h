@@ -2,7 +2,7 @@
 // The fields of every metadata type, by name. These lists are deliberately separate from the codec's: they decide which
 // value each field gets, and the codec decides where it is written. Do not reorder them.
 
-#include "src/metadata/state/queries.h"
+#include "src/node/metadata/state/queries.h"
 #include "tests/unit/formats/sampler.h"
 
 namespace kraken::metadata::state::samples {

@@ -2,9 +2,9 @@
 
 #include <gtest/gtest.h>
 
-#include "src/metadata/state/describe.h"
-#include "src/metadata/state/machine.h"
-#include "src/metadata/state/tables.h"
+#include "src/node/metadata/state/describe.h"
+#include "src/node/metadata/state/machine.h"
+#include "src/node/metadata/state/tables.h"
 #include "storage/kv/memory/memory_store.h"
 #include "tests/unit/formats/golden_file.h"
 #include "tests/unit/formats/metadata_samples.h"

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "src/metadata/state/commands.h"
-#include "src/metadata/state/outcome.h"
+#include "src/node/metadata/state/commands.h"
+#include "src/node/metadata/state/outcome.h"
 
 namespace kraken::metadata::state::samples {
 

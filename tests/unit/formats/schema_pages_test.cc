@@ -7,8 +7,8 @@
 #include <fstream>
 #include <sstream>
 
-#include "src/metadata/setting_kinds.h"
-#include "src/metadata/state/tables.h"
+#include "src/node/metadata/setting_kinds.h"
+#include "src/node/metadata/state/tables.h"
 
 namespace kraken::metadata::state {
 namespace {

@@ -1,4 +1,4 @@
-// Which proxy a request would take. Nothing is dialled; tests/services has a real proxy.
+// Which proxy a request would take. Nothing is dialled; tests/process/services has a real proxy.
 
 #include "http/proxy.h"
 

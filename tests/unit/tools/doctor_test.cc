@@ -1,6 +1,6 @@
 // What `kraken doctor` makes of what it sees. Nothing here is dialled.
 
-#include "src/doctor/doctor.h"
+#include "tools/doctor/doctor.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // The rollout's decisions, without hosts. tests/deploy runs them over ssh.
 
-#include "src/deploy/plan.h"
+#include "tools/deploy/plan.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "src/deploy/systemd_env.h"
+#include "tools/deploy/systemd_env.h"
 
 #include <gtest/gtest.h>
 

@@ -4,9 +4,9 @@
 #include <gtest/gtest.h>
 
 #include "src/base/file.h"
-#include "src/client/image_choice.h"
-#include "src/client/secrets.h"
 #include "tests/unit/temporary_folder.h"
+#include "tools/client/image_choice.h"
+#include "tools/client/secrets.h"
 
 namespace kraken::client {
 namespace {

@@ -17,7 +17,7 @@
 #include "src/agent/agent.h"
 #include "src/agent/cluster/cluster.h"
 #include "src/agent/sources/first_bytes.h"
-#include "src/registry/answers.h"
+#include "src/registry/oci/answers.h"
 #include "tests/unit/src/p2p/test_peers.h"
 
 namespace kraken::agent::testing {

@@ -467,7 +467,7 @@ TEST_F(HostilePeer, ASeederThatIsFrozenLosesItsRequestsToAnotherWithinASecond) {
 }
 
 TEST_F(HostilePeer, ARecordedConversationOfStocksOpenerIsAnsweredAsStocksOriginAnsweredIt) {
-  // Conversation 8 of tests/golden/stock_wire.json: both pieces of 5 MiB, then the first one again.
+  // Conversation 8 of tests/support/golden/stock_wire.json: both pieces of 5 MiB, then the first one again.
   std::string blob(5242880, '\0');
   for (std::size_t i = 0; i < blob.size(); ++i) blob[i] = static_cast<char>(i % 251);
   const MetaInfo torrent = make_metainfo(blob, 4 << 20);

@@ -12,7 +12,7 @@
 namespace kraken::p2p {
 namespace {
 
-/// The 18 conversations recorded from stock's processes (tests/golden/stock_wire.json).
+/// The 18 conversations recorded from stock's processes (tests/support/golden/stock_wire.json).
 const nlohmann::json& conversations() {
   static const nlohmann::json all = [] {
     std::ifstream in(std::string(KR_GOLDEN_FOLDER) + "/stock_wire.json");

@@ -2,7 +2,7 @@
 """An HDFS that speaks WebHDFS on free ports of 127.0.0.1, for tests: hdfs_server.py FILE
 
 Two NameNodes, of which the first stands by, and a DataNode, in one process, answering what those of Hadoop 3.4.1 answer
-(tests/servers/hdfs.py runs the same tests against them). Names and files are hdfs_tree.py's. What happens to HDFS now
+(tests/support/servers/hdfs.py runs the same tests against them). Names and files are hdfs_tree.py's. What happens to HDFS now
 and then happens here once to each user of this name:
   failover       the NameNode that sends to the DataNode stands by before the bytes arrive
   dead-datanode  the NameNode sends to a DataNode where nobody listens

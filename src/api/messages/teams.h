@@ -1,0 +1,97 @@
+#pragma once
+// The JSON of this folder's routes and rows. Threads: plain values.
+
+#include "src/node/access/robots.h"
+
+namespace kraken::teams {
+
+using Names = std::vector<std::string>;
+
+/// The response to a change.
+struct Applied {
+  Names behind{};  // nodes that do not enforce it yet
+  std::string warning{};
+  std::string secret{};  // of a token
+  std::optional<WallTime> expires{};
+  Names digests{};       // that a block covers
+  Names repositories{};  // that were opened
+  Names subjects{};      // that were disabled or enabled
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(behind) KR_SPARSE(warning, secret, expires, digests, repositories, subjects)
+  }
+};
+
+struct RobotList {
+  std::vector<access::Robot> tokens{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(tokens) }
+};
+
+struct NameList {
+  Names names{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(names) }
+};
+
+struct Block {
+  std::string digest{}, reason{}, by{};
+  std::string index{};  // the blocked index that lists it
+  WallTime at{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(digest, reason, by, at) KR_SPARSE(index) }
+};
+
+struct Blocks {
+  std::vector<Block> blocks{};
+  std::size_t agents = 0;
+  Names unconfirmed{};  // agents that enforce another list
+  Names unanswered{};   // nodes, whose agents are not counted
+  void fields(this auto& s, auto each) { KR_REQUIRED(blocks, agents, unconfirmed, unanswered) }
+};
+
+struct Whereabouts {
+  std::string digest{}, blocked{};
+  Names repositories{}, tags{}, deleted_tags{}, nodes{}, agents{}, unanswered{};
+  bool more_tags = false;
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(digest, repositories, tags, more_tags, deleted_tags, nodes, agents, unanswered) KR_SPARSE(blocked)
+  }
+};
+
+/// Of a team, a repository or a subject.
+struct Usage {
+  std::string name{};
+  std::string subject{};  // between nodes, `name` is a repository that this subject used
+  std::optional<std::uint64_t> quota_bytes{};
+  std::uint64_t stored_bytes = 0, manifests = 0, unreferenced_bytes = 0, uploads = 0, upload_bytes = 0;
+  std::uint64_t pushes = 0, pushed_bytes = 0, upstream_requests = 0;  // in the last hour
+  std::optional<std::uint64_t> unreferenced_limit_bytes{};
+  std::uint64_t cached_manifests = 0;  // those of `manifests` that came from an upstream or a bucket
+  // Under a quota or for a pattern, unless counting takes too long:
+  std::optional<std::uint64_t> untagged_bytes{}, cached_bytes{};
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(name, stored_bytes, manifests, unreferenced_bytes, uploads, upload_bytes, pushes, pushed_bytes,
+                upstream_requests)
+    KR_SPARSE(subject, quota_bytes, unreferenced_limit_bytes, cached_manifests, untagged_bytes, cached_bytes)
+  }
+  void add(const Usage& other);
+};
+
+struct UsageReport {
+  std::vector<Usage> teams{}, repositories{}, subjects{};  // the largest first
+  Names incomplete{};                                      // what is missing, and why
+  void fields(this auto& s, auto each) { KR_REQUIRED(teams, repositories, subjects, incomplete) }
+};
+
+/// Of a repository that an upstream with passthrough has filled.
+struct CachedFrom {
+  std::string upstream{};  // "HOST:PORT/NAME"
+  bool is_private = true;
+  std::optional<WallTime> empty_since{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(upstream, is_private) KR_SPARSE(empty_since) }
+};
+
+struct CancelledUploads {
+  std::size_t uploads = 0;
+  Names unanswered{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(uploads, unanswered) }
+};
+
+}  // namespace kraken::teams

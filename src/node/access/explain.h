@@ -1,0 +1,18 @@
+#pragma once
+// Why somebody may do something, or what he lacks, in words.
+
+#include <string>
+#include <vector>
+
+#include "src/node/access/rules.h"
+
+namespace kraken::access {
+
+struct Explanation {
+  bool is_allowed = false;
+  std::vector<std::string> lines;
+};
+
+Explanation explain(const Rules& rules, const std::string& subject, http::Verb verb, const std::string& repository);
+
+}  // namespace kraken::access

@@ -1,0 +1,74 @@
+#pragma once
+// Robot tokens: passwords for programs, which expire and carry their own permissions. Threads: any.
+
+#include <memory>
+#include <mutex>
+
+#include "src/base/clock.h"
+#include "src/base/message.h"
+#include "src/node/access/rules.h"
+
+namespace kraken::access {
+
+struct RobotSecret {
+  std::string hash{};  // SHA-256
+  WallTime until{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(hash, until) }
+};
+
+struct Robot {
+  std::string name{}, creator{};
+  std::vector<std::string> may{}, on{};
+  std::uint64_t ttl_s = 0;
+  WallTime expires{};
+  std::string last_used{};             // a day in UTC
+  std::vector<RobotSecret> secrets{};  // the current one, then the one that it replaced
+
+  config::AccessRule rule() const { return {on, {std::string(kRobotPrefix) + name}, may}; }
+  /// Restarts the lifetime and returns a new secret. The previous one stays valid for `overlap` at most.
+  std::string rotate(WallTime now, Duration overlap);
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(name, creator, may, on, ttl_s, expires, last_used) KR_SPARSE(secrets)
+  }
+};
+
+class Robots {
+ public:
+  static constexpr std::string_view kSecretPrefix = "krobot_";
+
+  /// None removes it.
+  void set(const std::string& name, std::optional<Robot> robot);
+  struct Use {
+    std::string subject;
+    WallTime until;
+  };
+  /// The subject that has a secret with this hash. kNotFound. kDenied: it has expired.
+  Result<Use> use(const std::string& hash, WallTime now);
+  bool has_secret(const std::string& hash) const;
+  /// Null if the subject is no robot.
+  std::shared_ptr<const Rules> rules_of(std::string_view subject) const;
+  /// The names and days of the uses that their robots do not record yet.
+  std::map<std::string, std::string> take_uses();
+  std::vector<std::string> expired_before(WallTime time) const;
+  struct Expiry {
+    WallTime at;
+    std::string name;
+    bool is_near;  // within two weeks, and in the last third of its lifetime
+    friend auto operator<=>(const Expiry&, const Expiry&) = default;
+  };
+  /// The valid tokens that were used in the last 30 days, the next to expire first.
+  std::vector<Expiry> in_use(WallTime now) const;
+  std::size_t size() const;
+
+ private:
+  struct Entry {
+    Robot robot;
+    std::shared_ptr<const Rules> rules;
+  };
+  mutable std::mutex mutex_;
+  std::map<std::string, Entry, std::less<>> by_name_;
+  std::map<std::string, std::string> names_by_hash_;
+  std::map<std::string, std::string> uses_;
+};
+
+}  // namespace kraken::access

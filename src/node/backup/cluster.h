@@ -1,0 +1,59 @@
+#pragma once
+// The parts of a node that backup operations use. They outlive the Service.
+
+#include <functional>
+
+#include "config/config.h"
+#include "src/core/ring/current.h"
+#include "src/net/task.h"
+#include "src/node/backup/records.h"
+#include "src/registry/content/store.h"
+
+namespace kraken {
+// clang-format off
+namespace backend { class Backends; }
+namespace blobs { class HashScrubber; class Service; }
+namespace group { class Node; }
+namespace http { class Client; }
+namespace kv { class Store; }
+namespace metadata { class Client; }
+namespace jobs { class Run; class Runner; }
+namespace remotes { class Comparison; class Replication; }
+namespace tasks { class Retention; }
+// clang-format on
+}  // namespace kraken
+
+namespace kraken::backup {
+
+struct AgentAddress {
+  std::string host;
+  std::uint16_t port = 0;
+
+  void fields(this auto& s, const auto& each) {
+    each("host", s.host);
+    each("port", s.port);
+  }
+};
+
+struct Cluster {
+  const config::NodeConfig& config;
+  std::string label;  // of this node
+  std::string name;   // in its certificates
+  metadata::Client& metadata;
+  group::Node& groups;
+  const kv::Store& store;
+  blobs::Service& blobs;
+  const content::Store& content;
+  blobs::HashScrubber& scrubber;
+  const backend::Backends* backends;  // null without any
+  remotes::Replication& replication;
+  remotes::Comparison& comparison;
+  const tasks::Retention& retention;
+  jobs::Runner& runner;
+  http::Client& internal;  // to nodes and agents
+  http::Client& external;
+  ring::Addresses admin_addresses;
+  std::function<net::Task<>(Digest, std::string backend)> write_back;
+};
+
+}  // namespace kraken::backup

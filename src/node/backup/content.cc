@@ -1,0 +1,183 @@
+#include "src/node/backup/content.h"
+
+#include <set>
+
+#include "consensus/group/node.h"
+#include "http/errors.h"
+#include "src/api/admin.h"
+#include "src/node/blobs/forward.h"
+#include "src/node/blobs/reading/reader.h"
+#include "src/node/blobs/receiving/uploads.h"
+#include "src/node/replication/content.h"
+#include "storage/backend/backends.h"
+
+namespace kraken::backup {
+namespace {
+
+using metadata::ShardId;
+
+bool serves(const group::Node& groups, ShardId shard) {
+  const group::ShardStatus status = groups.status(shard);
+  return status.local && status.fenced.empty() && (shard == group::kSystemShard || groups.local(shard));
+}
+
+net::Task<Part> export_remote(Job& job, std::string label, ShardId shard, Rows which) {
+  KR_CO_TRY(auto request, node_request(job.cluster, label,
+                                       api::kBackup.export_shard({shard.value(), std::to_underlying(which)}).target));
+  request.timeout = std::chrono::minutes(10);
+  KR_CO_TRY(auto response, co_await send_request(job, std::move(request)));
+  co_return co_await spool(job, stream_of(std::move(response)));
+}
+
+net::Task<Stream> download_blob(const backend::Place& place, Digest digest) {
+  KR_CO_TRY(const std::shared_ptr<backend::Download> download,
+            co_await place.backend->open(place.layout.blob("", digest), 0));
+  co_return stream_of([download](std::span<char> into) { return download->read(into); });
+}
+
+/// Feeds a stream to an upload.
+struct UploadBody {
+  Stream stream;
+  std::uint64_t left;
+  std::string chunk = {};
+  std::size_t used = 0;
+
+  net::Task<std::size_t> read(std::span<char> into) {
+    if (used == chunk.size() && left > 0) {
+      KR_CO_TRY(chunk, co_await stream());
+      if (chunk.empty() || chunk.size() > left) co_return fail(Code::kCorrupt, "the blob has the wrong size");
+      left -= chunk.size();
+      used = 0;
+    }
+    const std::size_t copied = chunk.copy(into.data(), into.size(), used);
+    used += copied;
+    co_return copied;
+  }
+};
+
+}  // namespace
+
+net::Task<Part> export_local(Job& job, ShardId shard, Rows which) {
+  const group::Node& groups = job.cluster.groups;
+  const auto unavailable =
+      fail(Code::kUnavailable, "{} has no current replica of shard {}", job.cluster.label, shard.value());
+  if (!serves(groups, shard)) co_return unavailable;
+  // Another node answers the first read if this replica lags.
+  KR_CO_TRY(const Duration committed, co_await job.metadata.time(shard, metadata::Read::kLinearizable));
+  KR_CO_TRY(const Duration applied, co_await job.metadata.time(shard, metadata::Read::kLocal));
+  const auto rows = job.cluster.store.snapshot();
+  if (applied < committed || !serves(groups, shard)) co_return unavailable;
+  PartWriter writer(job.spool_directory());
+  Part part;
+  KR_CO_CHECK(co_await job.compute([&]() -> Result<> {
+    KR_CHECK(export_rows({*rows, shard, applied, job.metadata.here()}, which, writer));
+    KR_TRY(part, writer.finish());
+    return {};
+  }));
+  co_return part;
+}
+
+net::Task<> export_anywhere(Job& job, ShardId shard, Rows which, Part& out) {
+  if (out) co_return Result<>();
+  auto part = co_await export_local(job, shard, which);
+  std::vector<std::string> voters = job.cluster.groups.voters(shard);
+  std::erase(voters, job.cluster.label);
+  // The preferred leader comes last.
+  for (; !part && part.error().code != Code::kCancelled && !voters.empty(); voters.pop_back())
+    part = co_await export_remote(job, voters.back(), shard, which);
+  if (!part) co_return fail(Code::kUnavailable, "cannot read shard {}: {}", shard.value(), part.error().detail);
+  out = *part;
+  ++job.progress.items;
+  co_return Result<>();
+}
+
+net::Task<Parts> export_shards(Job& job, Rows which, Parts parts) {
+  job.progress = {.phase = "reading shards"};
+  const metadata::Shards& shards = job.metadata.shards();
+  parts.resize(shards.count());
+  KR_CO_CHECK(co_await for_each_index(parts.size(), 4, [&](std::size_t i) {
+    return export_anywhere(job, shards.at(static_cast<std::uint32_t>(i)), which, parts[i]);
+  }));
+  co_return parts;
+}
+
+net::Task<Stream> read_blob(Job& job, Digest digest) {
+  KR_CO_TRY(const content::Checked blob, job.cluster.content.check(content::Permit::for_backup(), digest));
+  KR_CO_TRY(const auto row, co_await job.cluster.blobs.reader.record(blob));
+  std::string why = "no node has it";
+  if (!row.holders.empty()) {
+    auto source = co_await job.cluster.content.open(
+        blob.permit, digest,
+        {.from = content::ReadOptions::From::kStored, .consistency = content::Consistency::kStale});
+    const auto ready = source ? co_await (*source)->verify() : std::unexpected(source.error());
+    if (ready) {
+      const auto bytes = std::make_shared<remotes::Bytes>(*std::move(source), job.pool);
+      co_return stream_of([bytes](std::span<char> into) { return bytes->read(into); });
+    }
+    if (ready.error().code == Code::kCancelled) co_return std::unexpected(ready.error());
+    why = ready.error().detail;
+  }
+  for (const std::string& name : row.backends) {
+    const backend::Place* const place = job.cluster.backends == nullptr ? nullptr : job.cluster.backends->named(name);
+    if (place == nullptr || !place->is_written) continue;
+    auto opened = co_await download_blob(*place, digest);
+    if (opened) co_return opened;
+    why += fmt::format("; {}: {}", place->title(), opened.error().detail);
+  }
+  co_return fail(Code::kUnavailable, "{}", why);
+}
+
+net::Task<Stream> read_blob(Job& job, const BlobRecord& blob) {
+  auto opened = co_await read_blob(job, blob.digest);
+  if (!opened && opened.error().code == Code::kNotFound && !blob.evicted) co_return opened;  // collected since
+  std::set<const backend::Place*> tried{nullptr};
+  for (const Repository& repository : blob.repositories) {
+    if (opened || opened.error().code == Code::kCancelled || job.cluster.backends == nullptr) break;
+    const backend::Place* const place = job.cluster.backends->for_blobs(repository.str());
+    if (!tried.insert(place).second || !place->is_written) continue;
+    auto download = co_await download_blob(*place, blob.digest);
+    if (download || download.error().code == Code::kCancelled) opened = std::move(download);
+  }
+  co_return opened;
+}
+
+net::Task<> upload_blob(Job& job, Stream content, blobs::UploadHints hints) {
+  blobs::Service& blobs = job.cluster.blobs;
+  KR_CO_TRY(const UploadId id, co_await blobs.uploads.start_upload(hints));
+  UploadBody body{.stream = std::move(content), .left = *hints.bytes};
+  const auto appended = co_await blobs.uploads.append(id, std::nullopt, hints.bytes,
+                                                      [&body](std::span<char> into) { return body.read(into); });
+  Result<bool> committed;
+  if (appended) committed = co_await blobs.uploads.commit(id, *hints.digest);
+  if (appended && committed) {
+    job.progress.bytes += *hints.bytes;
+    co_return Result<>();
+  }
+  std::ignore = co_await blobs.uploads.cancel_upload(id);  // it may have ended already
+  co_return std::unexpected(appended ? committed.error() : appended.error());
+}
+
+Result<http::ClientRequest> node_request(const Cluster& cluster, const std::string& label, std::string target) {
+  const auto address = cluster.admin_addresses(label);
+  if (!address) return fail(Code::kUnavailable, "the address of node {} is unknown", label);
+  http::ClientRequest request;
+  request.host = address->host;
+  request.port = address->port;
+  request.target = address->by_way ? blobs::passed_on(label, target) : std::move(target);
+  return request;
+}
+
+net::Task<http::ClientResponse> send_request(Job& job, http::ClientRequest request) {
+  const std::string what = request.host + request.target;
+  KR_CO_TRY(auto response, co_await job.cluster.internal.send(std::move(request)));
+  if (response.status == 200) co_return response;
+  const auto body = co_await response.read_all(64 << 10);
+  co_return std::unexpected(http::error_from(response.status, body.value_or(""), what));
+}
+
+Stream stream_of(http::ClientResponse response) {
+  const auto shared = std::make_shared<http::ClientResponse>(std::move(response));
+  return stream_of([shared](std::span<char> into) { return shared->read(into); });
+}
+
+}  // namespace kraken::backup

@@ -1,0 +1,51 @@
+#include "src/node/backup/newer_value.h"
+
+#include "src/node/blobs/backends/backend_versions.h"
+#include "src/node/metadata/tag_history.h"
+
+namespace kraken::backup {
+namespace {
+
+/// For a value that was stored without a version, such as another program's or that of an interrupted write-back.
+net::Task<bool> is_older(Job& job, const backend::Place& place, const TagValues& tag,
+                         const metadata::TagHistory& history, bool was_pending) {
+  const auto& [name, row, there] = tag;
+  if (!row.tombstone && row.move.change.action == TagAction::kImport) co_return false;  // it followed the backend
+  if (*there == row.digest || history.has(*there)) co_return true;
+  if (place.layout.has_links()) {
+    // The backend lists every value of the tag since its last delete.
+    KR_CO_TRY(const bool has_arrived, co_await place.has(place.layout.tag_link(name.repository, name.tag, row.digest)));
+    if (has_arrived) co_return false;
+  }
+  if (was_pending) co_return true;
+  KR_CO_TRY(const auto image, co_await job.metadata.get_manifest(name.repository, *there));
+  const auto& known = image.row ? image.row : image.tombstone;
+  co_return known && known->provenance.origin == metadata::Origin::kRestored;
+}
+
+}  // namespace
+
+net::Task<Newer> newer_value(Job& job, const backend::Place& place, TagValues tag, bool had_versions) {
+  const bool is_live = !tag.restored.tombstone;
+  const bool is_equal = is_live ? tag.there == tag.restored.digest : !tag.there;
+  if (is_equal && (place.deletes || !is_live)) co_return Newer::kNeither;
+
+  const blobs::BackendVersions versions(*job.cluster.backends, job.metadata);
+  KR_CO_TRY(const auto version, co_await versions.read(tag.name.repository, tag.name.tag));
+  KR_CO_TRY(const auto history, co_await metadata::recorded_history(job.metadata, tag.name));
+  const std::uint64_t own = history.events.empty() ? tag.restored.provenance.time_ms : history.version();
+  const bool is_later = version && version->number > own;
+  // A backend that takes no deletes keeps the tag.
+  if (is_later && version->is_delete && (!tag.there || (!place.deletes && tag.there == version->digest)))
+    co_return is_live ? Newer::kBackendDelete : Newer::kNeither;
+  if (is_equal) co_return Newer::kNeither;
+  if (!tag.there) co_return Newer::kBackup;
+  if (version && !version->is_delete && version->digest == *tag.there)
+    co_return is_later ? Newer::kBackendValue : Newer::kBackup;
+
+  const bool was_pending = had_versions && versions.covers(tag.name.repository) && (!version || version->number < own);
+  KR_CO_TRY(const bool is_stale, co_await is_older(job, place, tag, history, was_pending));
+  co_return is_stale ? Newer::kBackup : Newer::kBackendValue;
+}
+
+}  // namespace kraken::backup

@@ -1,0 +1,74 @@
+#pragma once
+// Runs backup operations on a node: on request, and on schedule if the node leads the system shard. Threads: any.
+
+#include <atomic>
+#include <nlohmann/json_fwd.hpp>
+#include <set>
+
+#include "src/api/messages/backup_request.h"
+#include "src/net/event.h"
+#include "src/net/file_pool.h"
+#include "src/net/scope.h"
+#include "src/node/backup/cluster.h"
+#include "src/node/backup/state.h"
+#include "src/node/metadata/settings_follower.h"
+#include "src/node/work/scheduler.h"
+
+namespace kraken::http {
+class Router;
+}
+
+namespace kraken::backup {
+
+class Job;
+
+/// For `kraken status`.
+struct Problem {
+  std::string code, text, next;
+  std::uint64_t since = 0;  // Unix seconds; 0: unknown
+};
+
+class Service {
+ public:
+  /// The references outlive the service.
+  Service(Cluster cluster, LocalState& state, metadata::SettingsFollower& settings, net::Executor executor);
+
+  void start();
+  jobs::ClusterSchedule schedule();
+  /// Cancels operations, which release the lease while the runner stops. Not on a loop.
+  void stop();
+  /// `agents` lists those that report to this node.
+  void add_routes(http::Router& router, std::function<std::vector<AgentAddress>()> agents);
+
+  /// Returns the fields of the result event.
+  net::Task<nlohmann::ordered_json> run(std::string operation, Job& job);
+
+  /// Notes a backend that is empty before its first write, because it has no images that a backup could miss.
+  net::Task<> before_write_back(std::string backend);
+
+  // Neither touches the location.
+  std::string status() const;  // JSON
+  std::vector<Problem> problems() const;
+
+ private:
+  struct Supervisor;
+
+  net::Task<> release(std::string operation, const Job& job, std::optional<Error> error);
+  net::Task<bool> is_due();
+  net::Task<> run_scheduled(jobs::Run& own);
+  /// In Unix seconds; 0 without a schedule.
+  std::uint64_t due_at(const State& state) const;
+  void publish_metrics() const;
+
+  const Cluster cluster_;
+  LocalState& state_;
+  metadata::SettingsFollower& settings_;
+  net::FilePool pool_{4, 1024, "backup"};
+  std::atomic<bool> is_stopping_{false};
+  net::Event changed_;  // the node is stopping, or an operation has ended
+  std::mutex mutex_;
+  std::set<std::string> written_backends_;  // by mutex_
+  net::Scope scope_;
+};
+
+}  // namespace kraken::backup

@@ -1,0 +1,95 @@
+// The copies of a push, sent while its bytes arrive. That takes knowing its owners: by the digest, or because every
+// node owns everything. It is only ever a head start: where it fails, the push sends its file when that is whole.
+
+#include <algorithm>
+
+#include "src/base/log.h"
+#include "src/node/blobs/receiving/uploads.h"
+
+namespace kraken::blobs {
+namespace {
+
+// Each holds a connection to another node for as long as its client takes.
+constexpr std::uint32_t kFollowingMax = 64;
+constexpr Duration kClientPauseMax = std::chrono::seconds(30);
+
+/// How many bytes the session has, once that is `least`, or all that there will be.
+net::Task<std::uint64_t> until_received(std::shared_ptr<Session> session, std::uint64_t least) {
+  for (;;) {
+    const std::uint64_t seen = session->grown.version();
+    // A push that has its quorum forgets the session while this goes on to the end.
+    if (session->abandoned && !session->complete) co_return fail(Code::kCancelled, "the upload was abandoned");
+    const bool is_complete = session->complete;
+    const std::uint64_t there = session->received;
+    if (there >= least || is_complete) co_return there;
+    KR_CO_CHECK(co_await session->grown.wait(seen, kClientPauseMax));
+  }
+}
+
+}  // namespace
+
+void Uploads::follow(const std::shared_ptr<Session>& session, std::optional<std::uint64_t> bytes) {
+  if (session->following || session->hints.origin == UploadHints::Origin::kSwarm ||
+      bytes.value_or(kFollowBytesMin) < kFollowBytesMin)
+    return;
+  const std::optional<Digest>& digest = session->hints.digest;
+  if (!digest && owners_count() < ring_.get()->size()) return;
+  session->following = true;
+  std::vector<std::string> others = owners(digest.value_or(Digest()));
+  if (std::erase(others, options_.self) == 0) session->upload->expect_to_pass_on();
+  for (std::string& label : others) {
+    auto follower = std::make_shared<Follower>();
+    follower->label = std::move(label);
+    follower->transfer = new_name();
+    follower->digest = digest;
+    session->followers.push_back(follower);
+    scope().spawn("blobs.follow", run_follower(session, follower));
+  }
+}
+
+void Uploads::copy_through_swarm(const std::shared_ptr<Session>& session, std::string name) {
+  session->swarm_namespace = std::move(name);
+  follow(session, session->hints.bytes);
+}
+
+net::Task<void> Uploads::await_swarm_copy(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower) {
+  while (!session->abandoned || follower->is_needed) {
+    auto copying = peers_.copy(follower->label, *session->swarm_namespace, *follower->digest, follower->transfer);
+    const auto staged = co_await resources_.while_responding(follower->label, std::move(copying));
+    if (staged || staged.error().code != Code::kPending) co_return staged;
+  }
+  co_return fail(Code::kCancelled, "the upload was abandoned");
+}
+
+net::Task<void> Uploads::send_growing(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower) {
+  KR_CO_TRY(const std::uint64_t there, co_await until_received(session, kFollowBytesMin));
+  if (there < kFollowBytesMin)
+    co_return fail(Code::kUnsupported, "the blob is too small to replicate during its upload");
+  Body body{.fd = session->upload->fd(),
+            .grown = [session](std::uint64_t sent) { return until_received(session, sent + 1); },
+            .midstates = midstates_to_send(*session->upload),
+            .is_fetched = session->hints.reserve == blob::Reserve::kHalf};
+  Result<> staged =
+      fail(Code::kOverloaded, "too many replicas are being streamed during uploads (limit {})", kFollowingMax);
+  if (++following_ <= kFollowingMax)
+    staged = co_await peers_.stage(follower->label, follower->transfer, follower->digest, std::move(body));
+  --following_;
+  co_return staged;
+}
+
+net::Task<void> Uploads::run_follower(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower) {
+  const auto self = retain(this);
+  follower->result =
+      co_await (session->swarm_namespace ? await_swarm_copy(session, follower) : send_growing(session, follower));
+  follower->ended = true;
+  follower->ended_event.notify();
+  if (!follower->result) {
+    log::debug("blobs.follower_failed", "to={} upload={} error={}", follower->label, session->id.str(),
+               follower->result.error().to_string());
+  } else if (session->abandoned && !follower->is_needed) {
+    (void)co_await peers_.discard(follower->label, follower->transfer);  // else it expires there
+  }
+  co_return Result<>();
+}
+
+}  // namespace kraken::blobs

@@ -1,0 +1,1 @@
+kraken_directory(DEPS kraken_src_node_access kraken_src_node_migrations kraken_src_node_replication kraken_src_node_tracker)

@@ -1,0 +1,121 @@
+#include "src/node/health/diagnosis.h"
+
+#include <algorithm>
+
+#include "consensus/group/node.h"
+#include "src/api/admin.h"
+#include "src/api/binder.h"
+#include "src/api/uber.h"
+#include "src/base/events.h"
+#include "src/base/human.h"
+#include "src/net/deadline.h"
+#include "src/net/parallel.h"
+#include "src/node/health/peer_watch.h"
+#include "src/node/metadata/client.h"
+#include "src/node/peers/ask_nodes.h"
+
+namespace kraken::admin {
+namespace {
+
+constexpr std::size_t kRequestsAtOnce = 128;
+constexpr Duration kAgentTimeout = std::chrono::seconds(2);
+constexpr std::size_t kAgentsAskedMax = 2 * kRequestsAtOnce;  // per node; two rounds fit into ask_node's timeout
+
+net::Task<Events> latest_events(bool of_this_node, const StatusDeps& deps, api::Limit request) {
+  if (request.limit == 0) co_return fail(Code::kInvalidArgument, "limit must be a positive number");
+  NodeAnswers<Events> answers;
+  Events& own = answers.values.emplace_back();
+  for (const events::Event& event : events::recent())
+    own.events.push_back({to_rfc3339(event.time), deps.self, event.code, event.subject, event.text});
+  if (!of_this_node) {
+    KR_CO_TRY(answers, co_await ask_nodes(deps, api::kStatus.node_events(request), ready(own)));
+  }
+  std::multimap<std::pair<std::string, std::string>, NodeEvent> by_time;
+  for (const Events& node : answers.values)
+    for (const NodeEvent& event : node.events) by_time.emplace(std::pair(event.time, event.node), event);
+  while (by_time.size() > request.limit) by_time.erase(by_time.begin());
+  Events all{.unanswered = answers.unanswered()};
+  for (auto& [time, event] : by_time) all.events.push_back(std::move(event));
+  co_return all;
+}
+
+net::Task<void> commit_and_read(const StatusDeps& deps) {
+  if (const std::string why = deps.condition().not_ready.text; !why.empty())
+    co_return fail(Code::kUnavailable, "{}", why);
+  metadata::ShardId shard = deps.metadata->shards().at(0);
+  for (const group::ShardStatus& led : deps.groups->status())
+    if (led.serving && led.shard != group::kSystemShard) shard = led.shard;
+  KR_CO_CHECK(co_await deps.metadata->tick(shard));
+  KR_CO_CHECK(co_await deps.metadata->time(shard, metadata::Read::kLinearizable));
+  co_return Result<>();
+}
+
+net::Task<Checks> own_check(const StatusDeps& deps) {
+  const MonotonicTime start = system_clock().monotonic();
+  const auto done = co_await net::with_deadline(std::chrono::seconds(4), commit_and_read(deps), "commit and read");
+  const double took = in_seconds(system_clock().monotonic() - start);
+  co_return Checks{.nodes = {{deps.self, done.has_value(), done ? "" : done.error().detail, took}}};
+}
+
+net::Task<Checks> all_checks(const StatusDeps& deps) {
+  KR_CO_TRY(const auto answers, co_await ask_nodes(deps, api::kStatus.check_node(), own_check(deps)));
+  Checks all;
+  for (const Checks& node : answers.values) std::ranges::copy(node.nodes, std::back_inserter(all.nodes));
+  for (const auto& [label, error] : answers.errors) all.nodes.push_back({label, false, error.detail});
+  std::ranges::sort(all.nodes, {}, &NodeCheck::node);
+  co_return all;
+}
+
+net::Task<Pulls> own_pulls(const StatusDeps& deps, api::Status::OfPulls request) {
+  if (request.blobs.empty() || request.blobs.find_first_not_of("0123456789abcdef,") != std::string::npos)
+    co_return fail(Code::kInvalidArgument, "blobs must be a comma-separated list of hexadecimal digest prefixes");
+  api::Request call(api::kAgentApi.pulls);
+  call.set("blobs", request.blobs);
+  std::vector<AgentSeen> agents = deps.agents();
+  std::erase_if(agents, [&](const AgentSeen& agent) { return !agent.name.starts_with(request.agent); });
+  Pulls out{.agents = agents.size(), .asked = std::min(agents.size(), kAgentsAskedMax)};
+  agents.resize(out.asked);
+  std::vector<net::Task<std::string>> requests;
+  for (const AgentSeen& agent : agents)
+    requests.push_back(net::with_deadline(kAgentTimeout, fetch_from_agent(*deps.client, agent, call, 8192)));
+  const auto bodies = co_await net::parallel(std::move(requests), kRequestsAtOnce);
+  for (std::size_t i = 0; i < agents.size(); ++i) {
+    const auto pull = parse_message<AgentPull>(bodies[i].value_or(""));
+    if (!pull) {
+      out.unanswered.push_back(agents[i].name + ": " +
+                               (bodies[i] ? "the agent returned an invalid response" : bodies[i].error().detail));
+    } else if (pull->blobs > 0) {
+      out.pulls.emplace_back(*pull).agent = agents[i].name;
+    }
+  }
+  co_return out;
+}
+
+net::Task<Pulls> all_pulls(const StatusDeps& deps, api::Status::OfPulls request) {
+  KR_CO_TRY(const auto answers, co_await ask_nodes(deps, api::kStatus.node_pulls(request), own_pulls(deps, request)));
+  if (answers.errors.contains(deps.self)) co_return std::unexpected(answers.errors.at(deps.self));
+  Pulls all{.unanswered = answers.unanswered()};
+  for (const Pulls& node : answers.values) {
+    all.agents += node.agents;
+    all.asked += node.asked;
+    std::ranges::copy(node.pulls, std::back_inserter(all.pulls));
+    std::ranges::copy(node.unanswered, std::back_inserter(all.unanswered));
+  }
+  co_return all;
+}
+
+}  // namespace
+
+void add_diagnosis_routes(http::Router& router, const StatusDeps& deps) {
+  const api::Binder serve(router, std::cref(deps));
+  serve(api::kStatus.events, std::bind_front(latest_events, false));
+  serve(api::kStatus.node_events, std::bind_front(latest_events, true));
+  serve(api::kStatus.check, all_checks);
+  serve(api::kStatus.check_node, own_check);
+  serve(api::kStatus.pulls, all_pulls);
+  serve(api::kStatus.node_pulls, own_pulls);
+  serve(api::kStatus.peer,
+        [](const StatusDeps& node, api::Status::OfAgents of) { return peer_summary(node, of.agents); });
+}
+
+}  // namespace kraken::admin

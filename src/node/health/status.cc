@@ -1,0 +1,69 @@
+#include "src/node/health/status.h"
+
+#include <algorithm>
+
+#include "consensus/group/node.h"
+#include "consensus/group/system_state.h"
+#include "src/node/peers/ask_nodes.h"
+#include "src/node/peers/fleet.h"
+#include "src/node/health/cluster_status.h"
+#include "src/node/health/node_status.h"
+#include "src/node/health/swarm.h"
+#include "src/api/admin.h"
+#include "src/api/binder.h"
+#include "src/net/deadline.h"
+
+namespace kraken::admin {
+namespace {
+
+net::Task<ClusterStatus> look(const StatusDeps& deps) {
+  const std::vector<StatusMember> members = deps.members();
+  const Question question{.timeout = std::chrono::seconds(1), .with_leaving = true};
+  KR_CO_TRY(auto answers, co_await ask_nodes(deps, api::kStatus.node(), ready(node_status(deps)), question));
+  const auto rollout = answers.values.empty() ? std::nullopt : std::optional(answers.values.front().rollout);
+  std::vector<NodeStatus> nodes;
+  for (const StatusMember& member : members) {
+    if (const auto at = std::ranges::find(answers.labels, member.label); at != answers.labels.end()) {
+      nodes.push_back(std::move(answers.values.begin()[at - answers.labels.begin()]));
+      nodes.back().leaves = member.leaves;
+    } else if (!member.leaves || !deps.may_be_gone(member.label)) {
+      nodes.push_back({.label = member.label, .host = member.host, .error = answers.errors[member.label].detail, .weight = member.weight, .leaves = member.leaves});
+    }
+  }
+  const auto ring = deps.groups->ring();
+  const auto active = static_cast<std::size_t>(std::ranges::count_if(ring->nodes, &group::RingNode::active));
+  ClusterStatus out = cluster_status(std::move(nodes), ring->epoch == 0 ? members.size() : active, deps.max_replica, system_clock().wall());
+  out.asked = deps.self;
+  if (deps.backup) out.backup = RawJson{deps.backup()};
+  out.rollout = rollout;
+  if (rollout && rollout->version < rollout->next && rollout->next == group::kKnownVersion) {
+    const auto checked = co_await net::with_deadline(std::chrono::seconds(1), check_agents_for_rollout(deps), "the list of agents");
+    if (!checked) out.rollout->waits_for.push_back(checked.error().detail);
+  }
+  co_return out;
+}
+
+/// While a leader hands over, nobody knows one for some milliseconds. That is no outage, and must page nobody.
+net::Task<ClusterStatus> whole_status(bool is_brief, const StatusDeps& deps) {
+  constexpr Duration kHandOverMax = std::chrono::milliseconds(500);
+  const MonotonicTime until = system_clock().monotonic() + kHandOverMax;
+  for (;;) {
+    KR_CO_TRY(ClusterStatus status, co_await look(deps));
+    status.is_brief = is_brief;
+    if (status.summary.without_leader.empty() || system_clock().monotonic() >= until) co_return status;
+    KR_CO_CHECK(co_await net::sleep_for(kHandOverMax / 10));
+  }
+}
+
+}  // namespace
+
+void add_status_routes(http::Router& router, const StatusDeps& deps) {
+  const api::Binder serve(router, std::cref(deps));
+  serve(api::kStatus.node, node_status);
+  serve(api::kStatus.cluster, std::bind_front(whole_status, false));
+  serve(api::kStatus.brief, std::bind_front(whole_status, true));
+  serve(api::kStatus.swarm, look_everywhere);
+  serve(api::kStatus.node_swarm, look_here);
+}
+
+}  // namespace kraken::admin

@@ -1,0 +1,130 @@
+#include "src/node/metadata/image.h"
+
+#include <deque>
+#include <set>
+
+#include "src/node/metadata/aliases.h"
+#include "src/node/metadata/catalog.h"
+#include "src/node/metadata/client_ask.h"
+#include "src/node/metadata/lost.h"
+
+namespace kraken::metadata {
+
+std::optional<Digest> subject_of(std::string_view tag) {
+  if (!names_subject(tag)) return std::nullopt;
+  const auto digest = Digest::from_hex(tag.substr(tag.find('-') + 1, 64));
+  return digest ? std::optional(*digest) : std::nullopt;
+}
+
+namespace {
+
+net::Task<ImageParts> find_parts(Client& client, Repository repository, Digest root, bool imports) {
+  ImageParts parts;
+  std::set<Digest> seen{root};
+  // Each with whether an imported index lists it. Only those can still be missing from the catalog.
+  for (std::deque<std::pair<Digest, bool>> open{{root, false}}; !open.empty(); open.pop_front()) {
+    const auto [digest, is_lazy] = open.front();
+    auto lookup = is_lazy && imports ? find_manifest(client, repository, digest, Intent::kChange, true)
+                                     : client.get_manifest(repository, digest);
+    KR_CO_TRY(auto found, co_await std::move(lookup));
+    if (!found.row || found.row->opaque()) {
+      if (found.row || digest != root) parts.blobs.push_back(digest);
+      if (!found.row && is_lazy) parts.absent.push_back(digest);
+      continue;
+    }
+    for (const Digest& reference : found.row->references) {
+      if (!seen.insert(reference).second) continue;
+      if (Manifest::is_index_type(found.row->media_type)) {
+        open.emplace_back(reference, found.row->push.is_import());
+      } else {
+        parts.blobs.push_back(reference);
+      }
+    }
+    parts.manifests.push_back({digest, *std::move(found.row)});
+  }
+  co_return parts;
+}
+
+}  // namespace
+
+net::Task<ImageParts> parts_of(Client& client, Repository repository, Digest root) {
+  return find_parts(client, std::move(repository), root, true);
+}
+
+net::Task<ImageParts> known_parts_of(Client& client, Repository repository, Digest root) {
+  return find_parts(client, std::move(repository), root, false);
+}
+
+net::Task<> import_stored_parts(Client& client, Repository repository, ManifestRow index) {
+  if (!Manifest::is_index_type(index.media_type)) co_return Result<>();
+  for (const Digest& part : index.references) {
+    KR_CO_TRY(const auto stored, co_await client.get_blob(part, false, Read::kLocal));
+    if (stored.readable() && !is_lost(*stored.row))
+      KR_CO_CHECK(co_await find_manifest(client, repository, part, Intent::kChange, true));
+  }
+  co_return Result<>();
+}
+
+net::Task<std::vector<Digest>> referrers_of(Client& client, Repository repository, DigestName subject) {
+  std::vector<Digest> found;
+  for (std::optional<Digest> after;; after = found.back()) {
+    KR_CO_TRY(const auto page, co_await client.list_referrers(repository, subject.key(), after));
+    for (const auto& referrer : page.referrers) found.push_back(referrer.manifest);
+    if (!page.more || page.referrers.empty()) co_return found;
+  }
+}
+
+net::Task<std::vector<state::NamedTag>> attached_tags(Client& client, Repository repository, Digest subject) {
+  return tags_of(client, std::move(repository), "sha256-" + subject.hex());
+}
+
+net::Task<std::vector<state::NamedTag>> tags_of(Client& client, Repository repository, std::string prefix) {
+  const std::uint32_t limit = prefix.empty() ? state::kPageMax : 16;
+  std::vector<state::NamedTag> found;
+  for (std::string after = prefix.substr(0, prefix.empty() ? 0 : prefix.size() - 1);;) {
+    KR_CO_TRY(auto page, co_await client.list_tags(repository, after, limit));
+    for (state::NamedTag& tag : page.tags) {
+      after = tag.tag.str();
+      if (after.starts_with(prefix)) {
+        found.push_back(std::move(tag));
+      } else if (after > prefix) {
+        co_return found;
+      }
+    }
+    if (!page.more || page.tags.empty()) co_return found;
+  }
+}
+
+net::Task<Sha512Names> sha512_names(Client& client, std::string text, std::string media_type) {
+  KR_CO_TRY(const auto manifest, Manifest::parse(text, media_type));
+  std::vector<DigestName> candidates{DigestName::sha512_of(text)};
+  for (const Descriptor& reference : manifest.references)
+    if (reference.sha512) candidates.push_back(*reference.sha512);
+
+  Sha512Names names;
+  for (const DigestName& name : candidates) {
+    const auto content = co_await content_of(client, name);
+    if (!content && content.error().code != Code::kNotFound) co_return std::unexpected(content.error());
+    if (content) names.emplace(*content, name);
+  }
+  co_return names;
+}
+
+net::Task<std::vector<state::ShareRow>> shares_of(Client& client, Repository repository, std::vector<Digest> digests) {
+  std::vector<state::ShareRow> shares;
+  for (auto next = digests.begin(); next != digests.end();) {
+    const auto end = std::ranges::next(next, state::kPageMax, digests.end());
+    const state::GetShares query{repository, {std::exchange(next, end), end}};
+    KR_CO_TRY(const auto page, co_await ask(client, client.shards().of(repository), query, Read::kLinearizable));
+    shares.insert(shares.end(), page.shares.begin(), page.shares.end());
+  }
+  co_return shares;
+}
+
+Digest checksum_of(const std::vector<state::NamedTag>& tags) {
+  std::string text;
+  for (const auto& [tag, row] : tags) text += tag.str() + "@" + row.digest.str() + " ";
+  return Digest::of(text);
+}
+
+}  // namespace kraken::metadata

@@ -1,0 +1,53 @@
+#pragma once
+// This node's copy of the settings below some prefixes, for callers that cannot wait. A change costs one read, however
+// many settings there are. Threads: any. A listener runs on the thread that called `load` or `follow`.
+
+#include <functional>
+#include <map>
+#include <mutex>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "src/net/event.h"
+#include "src/node/metadata/settings.h"
+#include "storage/kv/view.h"
+
+namespace kraken::metadata {
+
+class SettingsFollower {
+ public:
+  /// Hears the settings that have changed, once `below` has them. A removed one does not `exists()`.
+  using Listener = std::function<void(const std::vector<Setting>& changes)>;
+
+  /// The settings whose names start with `prefix` may have changed. Does not block.
+  void changed(std::string_view prefix);
+  /// Reads what the store has, before Raft has started.
+  Result<> load(const kv::View& store, std::string_view prefix, const Listener& listener);
+  /// Until cancelled. The listener hears the first successful read even if it finds nothing, and then changes at most
+  /// once per `pause`. REQUIRES: no other followed prefix overlaps this one.
+  net::Task<> follow(Settings settings, std::string_view prefix, Listener listener, Duration pause = {});
+  /// Waits a few seconds until the listener has heard what the cluster has below `prefix`.
+  net::Task<> catch_up(Settings settings, std::string prefix) const;
+  /// In byte order.
+  std::vector<Setting> below(std::string_view prefix) const;
+
+ private:
+  struct Followed {
+    std::set<std::string> stale;  // prefixes
+    net::Event changed;
+  };
+  using Reads = std::map<std::string, std::vector<Setting>>;  // by prefix
+
+  net::Task<> keep_following(Settings settings, Followed& followed, std::string prefix, Listener listener,
+                             Duration pause);
+  void replace(Reads reads, const Listener& listener, bool is_first);
+  std::vector<Setting> copy_below(std::string_view prefix) const;  // REQUIRES: the mutex is held
+
+  mutable std::mutex mutex_;                  // guards the rest
+  std::map<std::string, Followed> followed_;  // by prefix; never erased
+  std::map<std::string, Setting, std::less<>> copy_;
+  int listening_ = 0;  // listeners that have not yet applied what the copy has
+};
+
+}  // namespace kraken::metadata

@@ -1,0 +1,95 @@
+#pragma once
+// Preheat jobs, stored as settings so that every node has them (docs/formats/metadata.md). Threads: any loop.
+
+#include <memory>
+#include <mutex>
+#include <set>
+
+#include "src/api/messages/jobs.h"
+#include "src/api/messages/preheat.h"
+#include "src/node/metadata/client.h"
+#include "src/node/metadata/settings_follower.h"
+
+namespace kraken::preheat {
+
+using jobs::State;
+
+/// The targets are the nodes, counted as one, and each agent.
+struct Summary {
+  State state = State::kPending;
+  bool on_nodes = false;
+  std::uint64_t node_bytes = 0;
+  std::uint64_t done = 0;
+  std::uint64_t failed = 0;
+  std::uint64_t done_bytes = 0;
+  std::uint64_t total_bytes = 0;
+  std::map<std::string, std::string> failures;  // the first few, by target
+  friend bool operator==(const Summary&, const Summary&) = default;
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Summary, state, on_nodes, node_bytes, done, failed, done_bytes,
+                                                total_bytes, failures)
+
+using Targets = std::set<std::string>;
+
+struct Job {
+  std::string id;
+  std::string image;  // as it was requested
+  std::string repository;
+  std::string digest;
+  std::string platform;
+  std::vector<std::string> include;  // file patterns
+  std::string tag;                   // of a notification; imported after the blobs
+  bool unpack = false;
+  std::string by;
+  std::string warning;
+  std::int64_t created_ms = 0;  // Unix time
+  std::int64_t timeout_seconds = 0;
+  std::uint64_t agent_count = 0;
+  Summary summary;
+
+  // Not in the job's row:
+  std::uint64_t revision = 0;
+  std::shared_ptr<const Targets> agents;  // null until all are stored, and once the job has ended
+
+  bool is_active() const { return summary.state <= State::kRunning; }
+  std::chrono::milliseconds age() const;
+};
+
+/// The active jobs: each user's first, then each user's second, and so on. Users with fewer jobs go ahead.
+std::vector<std::reference_wrapper<const Job>> in_turns(const std::vector<Job>& jobs);
+
+class Jobs {
+ public:
+  static constexpr std::size_t kActiveMax = 256;
+  using List = std::shared_ptr<const std::vector<Job>>;  // oldest first
+
+  /// Both outlive this.
+  Jobs(metadata::Client& client, metadata::SettingsFollower& followed) : client_(client), followed_(followed) {}
+
+  /// Keeps local() current until cancelled.
+  net::Task<> follow();
+  List local() const;
+  /// Linearizable.
+  net::Task<List> read();
+
+  /// Returns an existing job with the same id or, if the id is empty, an active one with the same image and agents.
+  /// kOverloaded beyond the user's share of kActiveMax active jobs.
+  net::Task<Job> create(Job job, Targets agents);
+  /// kConflict if the job has changed since it was read.
+  net::Task<> update(Job job);
+  /// Erases old jobs, and the targets of those that have ended.
+  net::Task<> prune();
+
+ private:
+  /// Oldest first. Reuses what local() has, so only an active job that is new has no agents.
+  Result<std::vector<Job>> jobs_in(const std::vector<metadata::Setting>& rows) const;
+  void apply_changes();
+  net::Task<> store_agents(std::string id, const Targets& agents);
+
+  metadata::Client& client_;
+  metadata::SettingsFollower& followed_;
+  mutable std::mutex mutex_;
+  List local_ = std::make_shared<std::vector<Job>>();
+};
+
+}  // namespace kraken::preheat

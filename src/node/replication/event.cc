@@ -1,0 +1,97 @@
+#include "src/node/replication/event.h"
+
+#include <fmt/chrono.h>
+
+#include <nlohmann/json.hpp>
+
+#include "http/url.h"
+#include "src/base/rng.h"
+
+namespace kraken::remotes {
+namespace {
+
+using json = nlohmann::ordered_json;
+
+constexpr std::pair<std::string_view, std::string RequestInfo::*> kRequestFields[] = {
+    {"id", &RequestInfo::id},         {"addr", &RequestInfo::address},         {"host", &RequestInfo::host},
+    {"method", &RequestInfo::method}, {"useragent", &RequestInfo::user_agent}, {"actor", &RequestInfo::actor}};
+
+/// Receivers build the image's name from `host`, so an event without a request gets this node's.
+json request_json(const Event& event, const std::string& own_host) {
+  const RequestInfo& request = event.request;
+  const char* const method = event.action == Action::kPush ? "PUT" : event.action == Action::kPull ? "GET" : "DELETE";
+  json out{{"id", request.id.empty() ? event.id : request.id},
+           {"host", request.host.empty() ? own_host : request.host},
+           {"method", request.method.empty() ? method : request.method},
+           {"useragent", request.user_agent}};
+  if (!request.address.empty()) out["addr"] = request.address;
+  return out;
+}
+
+std::string utc_timestamp(WallTime time) {
+  const auto milliseconds = time.time_since_epoch() / std::chrono::milliseconds(1);
+  return fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:03}Z", fmt::gmtime(std::time_t{milliseconds / 1000}), milliseconds % 1000);
+}
+
+json target_of(const Event& event, const std::string& address) {
+  json target{{"digest", event.digest.str()}, {"repository", event.repository.str()}};
+  if (event.tag) target["tag"] = event.tag->str();
+  if (event.action == Action::kDelete) return target;
+  if (event.media_type) {
+    target["mediaType"] = *event.media_type;
+    target["size"] = target["length"] = event.size;
+  }
+  target["url"] = fmt::format("{}/v2/{}/manifests/{}", address, event.repository.str(), event.digest.str());
+  return target;
+}
+
+}  // namespace
+
+std::string_view name(Action action) {
+  switch (action) {
+    case Action::kPush:
+      return "push";
+    case Action::kPull:
+      return "pull";
+    case Action::kDelete:
+      break;
+  }
+  return "delete";
+}
+
+std::string encode_request(const RequestInfo& request) {
+  std::string out;
+  for (const auto& [key, field] : kRequestFields)
+    if (!(request.*field).empty())
+      out += fmt::format("{}{}={}", out.empty() ? '\n' : '&', key, http::query_escape(request.*field));
+  return out;
+}
+
+RequestInfo decode_request(std::string_view target) {
+  RequestInfo request;
+  if (!target.contains('\n')) return request;
+  for (const auto& [found, value] : http::parse_query(target.substr(target.find('\n') + 1)))
+    for (const auto& [key, field] : kRequestFields)
+      if (key == found) request.*field = value;
+  return request;
+}
+
+std::string envelope_of(std::span<const Event> events, const std::string& address) {
+  static const std::string instance = fmt::format("{:016x}", random_seed());
+  const std::string own_host = address.substr(address.find("//") + 2);
+  json told = json::array();
+  for (const Event& event : events) {
+    json actor = json::object();
+    if (!event.request.actor.empty()) actor["name"] = event.request.actor;
+    told.push_back({{"id", event.id},
+                    {"timestamp", utc_timestamp(event.happened)},
+                    {"action", name(event.action)},
+                    {"target", target_of(event, address)},
+                    {"request", request_json(event, own_host)},
+                    {"actor", std::move(actor)},
+                    {"source", {{"addr", own_host}, {"instanceID", instance}}}});
+  }
+  return json{{"events", std::move(told)}}.dump(-1, ' ', false, json::error_handler_t::replace);
+}
+
+}  // namespace kraken::remotes

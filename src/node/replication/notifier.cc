@@ -1,0 +1,214 @@
+#include "src/node/replication/notifier.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "src/base/log.h"
+#include "src/net/event.h"
+#include "src/net/scope.h"
+#include "src/node/replication/endpoint_client.h"
+#include "src/node/upkeep/failure_board.h"
+
+namespace kraken::remotes {
+namespace {
+
+using metadata::ShardId;
+using metadata::state::Task;
+using metadata::state::TaskKind;
+
+/// An endpoint that was just added is in one node's configuration before it is in another's.
+constexpr Duration kUnknownKeep = std::chrono::hours(1);
+/// After so many rejections of one event, later events are sent without it.
+constexpr int kRejectionsMax = 3;
+constexpr std::size_t kRejectedMax = 1000;
+
+}  // namespace
+
+struct Notifier::Impl {
+  struct Lane {
+    EndpointClient client;
+    std::set<ShardId> due = {};                                                   // that may have something to tell
+    ShardId last{};                                                               // that was looked at
+    std::map<std::pair<ShardId, metadata::state::TaskKey>, int> rejections = {};  // at most kRejectedMax
+  };
+
+  Impl(Options options_, const Endpoints& endpoints_, metadata::Client& metadata_, http::Client& client,
+       net::Loop& loop_)
+      : options(std::move(options_)), endpoints(endpoints_), metadata(metadata_), loop(loop_), scope(loop_.executor()) {
+    for (const Endpoint& endpoint : endpoints.all()) {
+      auto made = EndpointClient::make(endpoint, client, options.retry);
+      if (!made) {
+        log::error("notifications.endpoint_not_used", "endpoint={} error=\"{}\"", endpoint.settings.name,
+                   made.error().detail);
+        continue;
+      }
+      lanes.push_back(std::make_unique<Lane>(*std::move(made)));
+    }
+  }
+
+  net::Task<void> run(Lane& lane);
+  net::Task<void> tell(Lane& lane, ShardId shard);
+  net::Task<void> send(Lane& lane, ShardId shard, const Task& task, Duration age) const;
+  net::Task<void> finish(ShardId shard, const Task& task) const;
+  net::Task<void> drop_unknown();
+
+  const Options options;
+  const Endpoints& endpoints;
+  metadata::Client& metadata;
+  net::Loop& loop;
+  net::Event event;
+  tasks::FailureBoard board;
+  std::vector<std::unique_ptr<Lane>> lanes;
+  std::set<ShardId> led;
+  net::Scope scope;  // last
+};
+
+net::Task<void> Notifier::Impl::run(Lane& lane) {
+  for (;;) {
+    const std::uint64_t seen = event.version();
+    std::optional<Duration> rest;
+    while (!lane.due.empty() && !rest) {
+      auto next = lane.due.upper_bound(lane.last);
+      if (next == lane.due.end()) next = lane.due.begin();
+      const ShardId shard = lane.last = *next;
+      lane.due.erase(next);
+      if (!led.contains(shard) || metadata.pauses().outbound) continue;
+      const auto done = co_await tell(lane, shard);
+      const auto& endpoint = lane.client.endpoint().settings;
+      const std::string key = fmt::format("{}/{}", endpoint.name, shard.value());
+      if (done) {
+        board.resolve(key);
+        continue;
+      }
+      if (done.error().code == Code::kCancelled) co_return done;
+      rest = lane.client.failed(done.error());
+      board.report(key, fmt::format("events for webhook {} are delayed: {}", endpoint.name, done.error().detail),
+                   *rest + std::chrono::minutes(1));
+      lane.due.insert(shard);
+    }
+    if (rest) {
+      KR_CO_CHECK(co_await net::sleep_for(*rest));
+      continue;
+    }
+    const auto waited = co_await event.wait(seen, options.look_interval);
+    if (!waited && waited.error().code == Code::kCancelled) co_return waited;
+    if (!waited) lane.due = led;
+  }
+}
+
+/// All that the shard has for the endpoint, in the order in which it happened.
+net::Task<void> Notifier::Impl::tell(Lane& lane, ShardId shard) {
+  metadata::state::ListTasks query{.runnable = true, .kind = TaskKind::kNotify, .after = {}};
+  Result<> result;
+  for (bool more = true; more;) {
+    KR_CO_TRY(const auto page, co_await metadata.list_tasks(shard, query));
+    more = page.more && !page.tasks.empty();
+    if (more) query.after = page.tasks.back().key;
+    for (const Task& task : page.tasks) {
+      if (task.row.target_name() != lane.client.endpoint().target()) continue;
+      const Duration age = std::max(page.now - task.row.created, Duration::zero());
+      if (age > options.keep) {
+        lane.client.dropped();
+        log::warn("notifications.dropped",
+                  "endpoint={} repository={} what=\"the event expired before it could be delivered\"",
+                  lane.client.endpoint().settings.name, task.row.repository.str());
+      } else {
+        const auto sent = co_await send(lane, shard, task, age);
+        if (!sent) {
+          if (lane.rejections.size() >= kRejectedMax) lane.rejections.clear();
+          if (sent.error().code != Code::kDenied || ++lane.rejections[{shard, task.key}] < kRejectionsMax)
+            co_return sent;
+          result = sent;
+          continue;
+        }
+      }
+      lane.rejections.erase({shard, task.key});
+      KR_CO_CHECK(co_await finish(shard, task));
+    }
+  }
+  co_return result;
+}
+
+net::Task<void> Notifier::Impl::send(Lane& lane, ShardId shard, const Task& task, Duration age) const {
+  const auto& row = task.row;
+  const bool is_push = row.manifest != Digest();
+  Event told{.id = fmt::format("{}.{}", shard.value(), task.key.id()),
+             .happened = system_clock().wall() - std::chrono::duration_cast<WallTime::duration>(age),
+             .action = is_push ? Action::kPush : Action::kDelete,
+             .repository = row.repository,
+             .tag = row.tag.str().empty() ? std::nullopt : std::optional(row.tag),
+             .digest = is_push ? row.manifest : row.digest,
+             .media_type = {},
+             .request = decode_request(row.target)};
+  if (is_push) {
+    KR_CO_TRY(const auto found, co_await metadata.get_manifest(row.repository, told.digest, metadata::Read::kLocal));
+    if (found.row) {
+      if (!lane.client.endpoint().hears_of(found.row->media_type)) co_return Result<>();
+      told.media_type = found.row->media_type;
+      told.size = found.row->size;
+    }
+  }
+  co_return co_await lane.client.send({&told, 1}, options.address);
+}
+
+net::Task<void> Notifier::Impl::finish(ShardId shard, const Task& task) const {
+  auto finished = co_await metadata.finish_task(shard, task.key, task.row.revision);
+  if (!finished && finished.error().code == Code::kNotFound) co_return Result<>();
+  co_return finished;
+}
+
+/// What is left for endpoints that are in the configuration no more.
+net::Task<void> Notifier::Impl::drop_unknown() {
+  for (;;) {
+    KR_CO_CHECK(co_await net::sleep_for(kUnknownKeep));
+    const std::set<ShardId> shards = led;
+    for (const ShardId shard : shards) {
+      const auto page = co_await metadata.list_tasks(shard, {.runnable = true, .kind = TaskKind::kNotify, .after = {}});
+      for (const Task& task : page ? page->tasks : std::vector<Task>()) {
+        const auto names = [&](const Endpoint& endpoint) { return endpoint.target() == task.row.target_name(); };
+        if (std::ranges::any_of(endpoints.all(), names) || page->now - task.row.created < kUnknownKeep) continue;
+        const auto finished = co_await finish(shard, task);
+        if (!finished) break;  // an hour later
+      }
+    }
+  }
+}
+
+Notifier::Notifier(Options options, const Endpoints& endpoints, metadata::Client& metadata, http::Client& client,
+                   net::Loop& loop)
+    : impl_(std::make_shared<Impl>(std::move(options), endpoints, metadata, client, loop)) {}
+
+Notifier::~Notifier() { stop(); }
+
+void Notifier::start() {
+  for (const auto& lane : impl_->lanes) impl_->scope.spawn("notifications", impl_->run(*lane));
+  impl_->scope.spawn("notifications.unknown", impl_->drop_unknown());
+}
+
+void Notifier::stop() { impl_->scope.stop_and_wait(); }
+
+void Notifier::leadership(ShardId shard, bool leads) {
+  impl_->loop.post([impl = impl_, shard, leads] {
+    if (!leads) {
+      impl->led.erase(shard);
+      return;
+    }
+    impl->led.insert(shard);
+    for (const auto& lane : impl->lanes) lane->due.insert(shard);
+    impl->event.notify();
+  });
+}
+
+void Notifier::wake(ShardId shard) {
+  if (impl_->lanes.empty()) return;
+  impl_->loop.post([impl = impl_, shard] {
+    if (!impl->led.contains(shard)) return;
+    for (const auto& lane : impl->lanes) lane->due.insert(shard);
+    impl->event.notify();
+  });
+}
+
+std::vector<std::string> Notifier::failures() const { return impl_->board.messages(); }
+
+}  // namespace kraken::remotes

@@ -1,0 +1,46 @@
+#pragma once
+// Tells endpoints of pushes and deletes, by tasks of the log: at least once, and those of a shard in their order. One
+// that does not answer holds up no other; what it was not told of waits, for at most a week.
+//
+// Threads: one loop; `leadership` and `wake` from any. Lifetime: stop() before the references go.
+
+#include <memory>
+#include <string>
+
+#include "http/client.h"
+#include "src/net/loop.h"
+#include "src/node/metadata/client.h"
+#include "src/node/replication/endpoints.h"
+
+namespace kraken::remotes {
+
+class Notifier {
+ public:
+  struct Options {
+    std::string address;  // of this node's registry, as a URL begins: "http://10.0.0.1:15000"
+    Duration look_interval = std::chrono::seconds(30);  // a led shard is read at least this often
+    Duration retry = std::chrono::seconds(1);           // after a failure, until there are `threshold` in a row
+    Duration keep = std::chrono::hours(24 * 7);
+  };
+  Notifier(Options options, const Endpoints& endpoints, metadata::Client& metadata, http::Client& client,
+           net::Loop& loop);
+  ~Notifier();
+  Notifier(const Notifier&) = delete;
+  Notifier& operator=(const Notifier&) = delete;
+
+  void start();
+  /// Not on the loop. Repeating it is harmless.
+  void stop();
+  /// This node began to serve as the shard's leader, or ceased to.
+  void leadership(metadata::ShardId shard, bool leads);
+  /// The shard may have something to tell.
+  void wake(metadata::ShardId shard);
+  /// The endpoints that keep failing, each with its reason.
+  std::vector<std::string> failures() const;
+
+ private:
+  struct Impl;
+  std::shared_ptr<Impl> impl_;
+};
+
+}  // namespace kraken::remotes

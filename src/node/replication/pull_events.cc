@@ -1,0 +1,81 @@
+#include "src/node/replication/pull_events.h"
+
+#include <algorithm>
+#include <deque>
+#include <mutex>
+
+#include "src/base/rng.h"
+#include "src/node/replication/endpoint_client.h"
+
+namespace kraken::remotes {
+
+struct PullEvents::Lane {
+  explicit Lane(EndpointClient made) : client(std::move(made)) {}
+  EndpointClient client;
+  std::mutex mutex;
+  std::deque<Event> waiting;  // by mutex
+};
+
+PullEvents::PullEvents(Options options, const Endpoints& endpoints, http::Client& client, net::Loop& loop)
+    : options_(std::move(options)), run_(fmt::format("{:016x}", random_seed())), scope_(loop.executor()) {
+  for (const Endpoint& endpoint : endpoints.all()) {
+    if (!endpoint.settings.pulls) continue;
+    // Where its URL leads nowhere, the notifier has said so.
+    if (auto made = EndpointClient::make(endpoint, client, options_.retry))
+      lanes_.push_back(std::make_unique<Lane>(*std::move(made)));
+  }
+}
+
+PullEvents::~PullEvents() { stop(); }
+
+void PullEvents::start() {
+  for (const auto& lane : lanes_) scope_.spawn("notifications.pulls", run(*lane));
+}
+
+void PullEvents::add(const Pull& pull) {
+  for (const auto& lane : lanes_) {
+    if (!lane->client.endpoint().hears(pull)) continue;
+    Event event{.id = fmt::format("{}.{}", run_, ++count_),
+                .happened = system_clock().wall(),
+                .action = Action::kPull,
+                .repository = pull.repository,
+                .tag = pull.tag,
+                .digest = pull.digest,
+                .media_type = pull.media_type,
+                .size = pull.size,
+                .request = pull.request};
+    const std::scoped_lock lock(lane->mutex);
+    if (lane->waiting.size() < options_.waiting_max) {
+      lane->waiting.push_back(std::move(event));
+    } else {
+      lane->client.dropped();
+    }
+  }
+}
+
+net::Task<void> PullEvents::run(Lane& lane) {
+  for (Duration wait = options_.interval;;) {
+    KR_CO_CHECK(co_await net::sleep_for(wait));
+    wait = options_.interval;
+    const auto told = co_await tell(lane);
+    if (!told && told.error().code == Code::kCancelled) co_return told;
+    if (!told) wait = lane.client.failed(told.error());
+  }
+}
+
+net::Task<void> PullEvents::tell(Lane& lane) {
+  for (;;) {
+    std::vector<Event> events;
+    {
+      const std::scoped_lock lock(lane.mutex);
+      const std::size_t count = std::min(lane.waiting.size(), options_.together_max);
+      events.assign(lane.waiting.begin(), lane.waiting.begin() + static_cast<std::ptrdiff_t>(count));
+    }
+    if (events.empty()) co_return Result<>{};
+    KR_CO_CHECK(co_await lane.client.send(events, options_.address));
+    const std::scoped_lock lock(lane.mutex);
+    lane.waiting.erase(lane.waiting.begin(), lane.waiting.begin() + static_cast<std::ptrdiff_t>(events.size()));
+  }
+}
+
+}  // namespace kraken::remotes

@@ -1,0 +1,52 @@
+#pragma once
+// Tells those endpoints of pulls that want it (docs/guides/webhooks.md), from memory: no pull waits for an endpoint,
+// and what does not fit while one fails is dropped.
+//
+// Threads: `add` any; start and stop any but a loop. Lifetime: stop() before the references go.
+
+#include <atomic>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "http/client.h"
+#include "src/core/pull.h"
+#include "src/net/loop.h"
+#include "src/net/scope.h"
+#include "src/node/replication/endpoints.h"
+
+namespace kraken::remotes {
+
+class PullEvents {
+ public:
+  struct Options {
+    std::string address;                          // of this node's registry, as a URL begins: "http://10.0.0.1:15000"
+    Duration interval = std::chrono::seconds(1);  // between requests, unless there is more than fits into one
+    Duration retry = std::chrono::seconds(1);     // after a failure, until there are `threshold` in a row
+    std::size_t together_max = 100;               // events in a request
+    std::size_t waiting_max = 10'000;             // events for each endpoint
+  };
+  PullEvents(Options options, const Endpoints& endpoints, http::Client& client, net::Loop& loop);
+  ~PullEvents();
+  PullEvents(const PullEvents&) = delete;
+  PullEvents& operator=(const PullEvents&) = delete;
+
+  void start();
+  /// What waits is lost. Repeating it is harmless.
+  void stop() { scope_.stop_and_wait(); }
+  void add(const Pull& pull);
+
+ private:
+  struct Lane;
+  net::Task<void> run(Lane& lane);
+  /// All that waits.
+  net::Task<void> tell(Lane& lane);
+
+  const Options options_;
+  const std::string run_;  // of this process: ids of events begin with it
+  std::atomic<std::uint64_t> count_{0};
+  std::vector<std::unique_ptr<Lane>> lanes_;
+  net::Scope scope_;  // last
+};
+
+}  // namespace kraken::remotes

@@ -1,0 +1,57 @@
+#pragma once
+// The other clusters and registries of the configuration, and what goes to which of them. Threads: any; constant but
+// for the ids of clusters, which are learned when they answer.
+
+#include <memory>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "config/config.h"
+#include "src/node/metadata/client.h"
+
+namespace re2 {
+class RE2;
+}
+
+namespace kraken::remotes {
+
+class Remote {
+ public:
+  explicit Remote(const config::Remote& settings);
+  ~Remote();
+  Remote(const Remote&) = delete;
+  Remote& operator=(const Remote&) = delete;
+
+  const config::Remote& settings() const { return settings_; }
+  const std::string& name() const { return settings_.name; }
+  /// `reference`: a tag or a digest.
+  bool matches(const Repository& repository, std::string_view reference) const;
+  /// The id of the cluster that answers there; "" while it is not known, and for a registry.
+  std::string cluster() const;
+  void learn_cluster(std::string id) const;
+
+ private:
+  const config::Remote settings_;
+  std::vector<std::unique_ptr<re2::RE2>> match_;
+  mutable std::mutex mutex_;
+  mutable std::string cluster_;  // by mutex_
+};
+
+class Remotes {
+ public:
+  explicit Remotes(const config::NodeConfig& config);
+
+  bool empty() const { return all_.empty(); }
+  const std::vector<std::unique_ptr<const Remote>>& all() const { return all_; }
+  const Remote* find(std::string_view name) const;
+  /// Names of those that have to hear of it. What has a subject is a task for all: whether the subject is there is seen
+  /// when it runs.
+  std::vector<std::string> of(const metadata::Change& change) const;
+
+ private:
+  std::vector<std::unique_ptr<const Remote>> all_;
+};
+
+}  // namespace kraken::remotes

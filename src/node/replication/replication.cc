@@ -1,0 +1,252 @@
+#include "src/node/replication/replication.h"
+
+#include <algorithm>
+
+#include "src/base/log.h"
+#include "src/node/metadata/client_ask.h"
+#include "src/node/metadata/replicated.h"
+#include "storage/backend/factory.h"
+
+namespace kraken::remotes {
+namespace {
+
+using metadata::state::TaskKind;
+
+constexpr int kTagPagesMax = 100;
+constexpr std::uint32_t kTagPage = 1000;
+constexpr Duration kJustLeading = std::chrono::seconds(10);
+/// A remote that was just added is in one node's configuration before it is in another's.
+constexpr Duration kUnknownKeep = std::chrono::hours(1);
+constexpr Duration kUnknownLooked = std::chrono::minutes(1);
+
+MonotonicTime now() { return system_clock().monotonic(); }
+
+}  // namespace
+
+Replication::Replication(Lane::Options options, const Remotes& remotes, Content content, http::Client& client)
+    : options_(options), content_(content) {
+  metadata::conflicts();
+  for (const auto& remote : remotes.all()) {
+    auto server = backend::registry_options(remote->settings().server);
+    if (!server) {
+      log::error("replication.remote_not_used", "remote={} error=\"{}\"", remote->name(), server.error().detail);
+      unusable_.emplace(remote->name(), server.error().detail);
+      continue;
+    }
+    server->actions = "pull,push";
+    server->plaintext = remote->settings().plaintext;
+    server->dial_timeout = std::chrono::seconds(5);
+    server->elsewhere.allowed = config::HostList::parse(remote->settings().allow_redirect).value_or(config::HostList());
+    lanes_.push_back(std::make_unique<Lane>(options_, *remote, content_, client, *std::move(server)));
+  }
+}
+
+Replication::~Replication() = default;
+
+void Replication::add_to(tasks::Executor& executor) {
+  const auto lanes = static_cast<std::uint32_t>(lanes_.size());
+  executor.add(TaskKind::kReplicateTag, 1 + lanes * (options_.running_max + options_.queued_max),
+               [this](tasks::Due due) { return run(std::move(due)); });
+  executor.add(TaskKind::kForgetVersion, 1, [this](tasks::Due due) { return forget(std::move(due)); });
+}
+
+std::vector<std::string> Replication::names() const {
+  std::vector<std::string> names;
+  for (const auto& lane : lanes_) names.push_back(lane->remote().name());
+  return names;
+}
+
+const Remote* Replication::remote(const std::string& name) const {
+  const Lane* const lane = lane_of(name);
+  return lane == nullptr ? nullptr : &lane->remote();
+}
+
+Target* Replication::target(const std::string& name) const {
+  const Lane* const lane = lane_of(name);
+  return lane == nullptr ? nullptr : &lane->target();
+}
+
+net::Task<void> Replication::add_task(std::string remote, Value value, std::uint64_t revision) const {
+  metadata::state::TaskRow task;
+  task.kind = TaskKind::kReplicateTag;
+  task.repository = value.repository;
+  task.target = std::move(remote);
+  if (value.tag) {
+    task.tag = *value.tag;
+    task.tag_revision = revision;
+  } else {
+    task.manifest = *value.manifest;
+  }
+  auto& metadata = content_.metadata();
+  co_return co_await metadata.add_task(metadata.shards().of(value.repository), std::move(task));
+}
+
+net::Task<void> Replication::send_again(QualifiedTag tag) const {
+  KR_CO_TRY(const auto found, co_await content_.metadata().get_tag(tag.repository, tag.tag));
+  if (!found.row) co_return fail(Code::kNotFound, "tag {} not found", tag.str());
+  for (const auto& lane : lanes_) {
+    if (!lane->remote().matches(tag.repository, tag.tag.str())) continue;
+    Value value{
+        .repository = tag.repository, .tag = tag.tag, .manifest = found.row->digest, .version = {}, .subject = {}};
+    KR_CO_CHECK(co_await add_task(lane->remote().name(), std::move(value), found.row->revision));
+  }
+  co_return Result<>();
+}
+
+net::Task<void> Replication::send_blob(std::string name, Digest digest, std::string origin) const {
+  KR_CO_TRY(const auto asked, net::parse_host_port(origin));
+  for (const auto& lane : lanes_) {
+    if (lane->stock() == nullptr) continue;
+    KR_CO_TRY(const bool is_sent, co_await lane->stock()->send_blob(name, digest, asked));
+    if (is_sent) co_return Result<>();
+  }
+  co_return fail(Code::kDenied, "{} is not the origin of any configured remote", origin);
+}
+
+std::vector<RemoteState> Replication::states() const {
+  std::vector<RemoteState> states;
+  for (const auto& lane : lanes_) states.push_back(lane->waiting().state());
+  return states;
+}
+
+Lane* Replication::lane_of(const std::string& remote) const {
+  const auto found = std::ranges::find_if(lanes_, [&](const auto& lane) { return lane->remote().name() == remote; });
+  return found == lanes_.end() ? nullptr : found->get();
+}
+
+net::Task<void> Replication::finish(const tasks::Due& due) const {
+  auto finished = co_await content_.metadata().finish_task(due.shard, due.task.key, due.task.row.revision);
+  if (!finished && finished.error().code == Code::kNotFound) co_return Result<>();
+  co_return finished;
+}
+
+/// Replicated time stands still in a quiet shard: who has just begun to lead moves it, to know how old a task is.
+net::Task<MonotonicTime> Replication::since(const tasks::Due& due) const {
+  auto& metadata = content_.metadata();
+  auto asking = now() - due.led_since < kJustLeading ? metadata.tick(due.shard) : metadata.time(due.shard);
+  KR_CO_TRY(const Duration time, co_await std::move(asking));
+  co_return now() - std::max(time - due.task.row.created, Duration::zero());
+}
+
+net::Task<std::optional<Value>> Replication::value_of(const tasks::Due& due, const Remote& remote) const {
+  const auto& row = due.task.row;
+  Value value{.repository = row.repository, .tag = {}, .manifest = {}, .version = {}, .subject = {}};
+  if (row.tag.str().empty()) {
+    KR_CO_TRY(auto found, co_await content_.untagged(row.repository, row.manifest));
+    if (!found) co_return std::nullopt;
+    value = *std::move(found);
+  } else {
+    KR_CO_TRY(auto known, co_await metadata::versioned_tag(content_.metadata(), row.repository, row.tag));
+    if (!known.version || known.revision != row.tag_revision) co_return std::nullopt;
+    value.tag = row.tag;
+    value.version = std::move(known.version);
+    value.subject = metadata::subject_of(row.tag.str());
+    if (known.row) {
+      value.manifest = known.row->digest;
+      KR_CO_TRY(const auto found, co_await content_.manifest(row.repository, known.row->digest));
+      if (found && !value.subject) value.subject = found->subject;
+    }
+  }
+  // A task that was added for a push finds whatever happened since.
+  if ((value.is_deleted || !value.manifest) && !remote.settings().deletes) co_return std::nullopt;
+  KR_CO_TRY(const bool goes_there, co_await may_go(value, remote));
+  if (!goes_there) co_return std::nullopt;
+  if (remote.matches(value.repository, value.reference())) value.subject.reset();
+  co_return value;
+}
+
+net::Task<bool> Replication::was_replaced(const tasks::Due& due) const {
+  const auto& row = due.task.row;
+  if (row.tag.str().empty()) co_return false;
+  // A replica that is behind sees an older tag, never a newer one.
+  KR_CO_TRY(const auto found, co_await content_.metadata().get_tag(row.repository, row.tag, metadata::Read::kLocal));
+  co_return found.row.has_value() && found.row->revision > row.tag_revision;
+}
+
+net::Task<bool> Replication::may_go(Value value, const Remote& remote) const {
+  if (remote.matches(value.repository, value.reference())) co_return true;
+  if (!value.subject && !value.is_deleted)
+    co_return false;  // the patterns were changed, or another tag of the same push matched
+  if (value.subject && remote.matches(value.repository, value.subject->str())) co_return true;
+  std::string after;
+  for (int page = 0; page < kTagPagesMax; ++page) {
+    KR_CO_TRY(const auto found, co_await content_.metadata().list_tags(value.repository, after, kTagPage));
+    if (std::ranges::any_of(found.tags,
+                            [&](const auto& named) { return remote.matches(value.repository, named.tag.str()); }))
+      co_return true;
+    if (!found.more || found.tags.empty()) break;
+    after = found.tags.back().tag.str();
+  }
+  if (value.manifest && !value.is_deleted) co_return false;
+  // The tags that took it there may have been deleted too.
+  auto& client = content_.metadata();
+  metadata::state::ListDeletedTags question{.repository = value.repository, .only = {}, .after = {}};
+  for (int page = 0; page < kTagPagesMax; ++page) {
+    KR_CO_TRY(const auto found, co_await metadata::ask(client, client.shards().of(value.repository), question,
+                                                       metadata::Read::kLinearizable));
+    if (std::ranges::any_of(found.tags,
+                            [&](const auto& one) { return remote.matches(value.repository, one.tag.str()); }))
+      co_return true;
+    if (!found.more) break;
+    question.after = found.tags.back().tag.str();
+  }
+  co_return false;
+}
+
+net::Task<Replication::Again> Replication::run(tasks::Due due) {
+  const auto& row = due.task.row;
+  Lane* const lane = lane_of(row.target);
+  if (lane == nullptr) {
+    if (const auto why = unusable_.find(row.target); why != unusable_.end())
+      co_return fail(Code::kUnavailable, "remote {} could not be set up: {}; fix it and restart the node", row.target,
+                     why->second);
+    KR_CO_TRY(const MonotonicTime began, co_await since(due));
+    if (now() - began < kUnknownKeep) co_return kUnknownLooked;
+    KR_CO_CHECK(co_await finish(due));
+    co_return std::nullopt;
+  }
+  const std::string task = fmt::format("{}/{}", due.shard.value(), due.task.key.id());
+  Waiting& waiting = lane->waiting();
+  if (!waiting.has(task)) {
+    const std::string name = row.tag.str().empty() ? "@" + row.manifest.str() : ":" + row.tag.str();
+    KR_CO_TRY(const MonotonicTime began, co_await since(due));
+    waiting.add(task, row.repository.str() + name, began);
+  }
+  waiting.postponed(task, MonotonicTime::max());  // it is at it now
+  auto again = co_await send(*lane, due, task);
+  if (again && !*again) {
+    waiting.done(task);
+  } else {
+    waiting.postponed(task, now() + (again ? **again : options_.backoff_max));
+  }
+  co_return again;
+}
+
+net::Task<Replication::Again> Replication::send(Lane& lane, tasks::Due due, std::string task) {
+  if (const Duration rest = lane.rest(); rest > Duration::zero()) {
+    KR_CO_TRY(const bool is_replaced, co_await was_replaced(due));
+    if (!is_replaced) co_return std::max(rest, options_.soon);
+  } else {
+    KR_CO_TRY(std::optional<Value> value, co_await value_of(due, lane.remote()));
+    if (value) {
+      KR_CO_TRY(const Again again, co_await lane.send(*std::move(value), std::move(task)));
+      if (again) co_return again;
+    }
+  }
+  KR_CO_CHECK(co_await finish(due));
+  co_return std::nullopt;
+}
+
+net::Task<Replication::Again> Replication::forget(tasks::Due due) {
+  const auto& row = due.task.row;
+  metadata::Client& client = content_.metadata();
+  auto proposing = row.tag.str().empty()
+                       ? client.propose(metadata::state::ClearTombstone{row.repository, std::nullopt, row.manifest,
+                                                                        row.tag_revision})
+                       : client.propose(metadata::state::ForgetVersion{row.repository, row.tag, row.tag_revision});
+  KR_CO_CHECK(co_await std::move(proposing));
+  KR_CO_CHECK(co_await finish(due));
+  co_return std::nullopt;
+}
+
+}  // namespace kraken::remotes

@@ -1,0 +1,56 @@
+#pragma once
+// Sends a blob to a registry, unless it is there or can be mounted. Not every registry takes chunks, so a blob goes in
+// one request, as docker sends it. Chunks, which resume after a failure, are for Kraken and for body size limits.
+// Threads: the executor's loop. What is passed to the constructor outlives it.
+
+#include <map>
+#include <set>
+#include <string>
+
+#include "src/base/metrics.h"
+#include "src/node/replication/content.h"
+#include "src/node/replication/server.h"
+
+namespace kraken::remotes {
+
+class Uploads {
+ public:
+  Uploads(Server& server, const Content& content, metrics::Counter& bytes)
+      : server_(server), content_(content), bytes_(bytes) {}
+
+  /// Of several that send one blob at the same time, the others wait, and find it there. kPending: this cluster does
+  /// not have it now. `name` is what the manifest calls it.
+  net::Task<void> send(Repository repository, Digest digest, DigestName name);
+  /// The registry is known to take chunks.
+  void use_chunks();
+
+ private:
+  struct Session {
+    std::string target;
+    std::uint64_t offset = 0;  // bytes that are there
+  };
+  using Upload = std::pair<Repository, Digest>;
+  net::Task<void> send_missing(Repository repository, Digest digest, DigestName name);
+  /// In one request if there is no `chunk_bytes`.
+  net::Task<void> upload(Repository repository, Digest digest, DigestName name, std::uint64_t size,
+                         std::optional<std::uint64_t> chunk_bytes);
+  /// Commits the session, with the rest of the blob as the body.
+  net::Task<void> finish(std::string repository, Session session, Digest digest, DigestName name, std::uint64_t size);
+  /// nullopt: it was mounted, and nothing is left to do.
+  net::Task<std::optional<Session>> begin(Repository repository, Digest digest, DigestName name);
+  /// All that follows `session`.
+  net::Task<void> send_rest(std::string repository, Session& session, Digest digest, std::uint64_t size,
+                            std::uint64_t chunk_bytes);
+  net::Task<void> send_chunk(std::string repository, Session& session, Digest digest, std::uint64_t bytes);
+  net::Task<void> look_up(std::string repository, Session& session);
+
+  Server& server_;
+  const Content& content_;
+  metrics::Counter& bytes_;
+  std::optional<std::uint64_t> chunk_bytes_;  // that the registry has taken
+  std::set<Digest> busy_;
+  std::map<Upload, Session> broken_;   // sessions to go on with; at most kBrokenMax
+  std::map<Digest, Repository> sent_;  // where the registry has it: from there it mounts; at most kSentMax
+};
+
+}  // namespace kraken::remotes

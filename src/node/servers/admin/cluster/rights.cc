@@ -1,0 +1,373 @@
+#include "src/node/servers/admin/cluster/rights.h"
+
+#include <algorithm>
+
+#include "http/request_info.h"
+#include "src/api/binder.h"
+#include "src/api/teams.h"
+#include "src/core/repository_pattern.h"
+#include "src/node/access/agent_names.h"
+#include "src/node/metadata/settings.h"
+#include "src/node/peers/ask_nodes.h"
+#include "src/node/peers/await_settings.h"
+#include "src/node/peers/fleet.h"
+#include "src/node/servers/admin/cluster/subjects.h"
+
+namespace kraken::admin {
+namespace {
+
+using access::Directory;
+using api::Permissions;
+using api::Saved;
+using http::RequestHead;
+using Shared = std::shared_ptr<const RightsDeps>;
+
+constexpr std::size_t kHashBytesMax = 256;
+
+net::Task<Directory::Settings> settings_of(Shared deps) {
+  return deps->metadata->settings().list(metadata::kRightsPrefix);
+}
+
+net::Task<Saved> behind(Shared deps) {
+  KR_CO_TRY(const Strings nodes, co_await wait_until_applied(*deps->cluster, std::string(metadata::kRightsPrefix)));
+  co_return Saved{nodes};
+}
+
+net::Task<bool> put(Shared deps, std::string name, std::optional<std::string> value) {
+  return deps->metadata->settings().put_text(std::move(name), std::move(value));
+}
+
+/// All whose names fit.
+net::Task<void> remove(Shared deps, std::function<bool(std::string_view)> fits) {
+  KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
+  for (const auto& [name, value, revision] : settings)
+    if (fits(name)) KR_CO_CHECK(co_await put(deps, name, std::nullopt));
+  co_return Result<>{};
+}
+
+/// A change that leaves the access in place is an error, so that no client takes it for a success.
+Result<> check_nothing_remains(const Strings& remains) {
+  if (remains.empty()) return {};
+  return fail(Code::kConflict, "the change is saved, but {}", fmt::join(remains, "; "));
+}
+
+/// Not an error, because the subject may be created later, or log in with a certificate or an issuer's token.
+void warn_if_unknown(const RightsDeps& deps, const Directory& directory, const std::string& subject, Saved& answer) {
+  const std::string name = subject.substr(subject.find(':') + 1);
+  const auto has_it = [&](const auto& member) {
+    return std::ranges::count(member.second, name) + std::ranges::count(member.second, subject) > 0;
+  };
+  if (subject.starts_with("user:") && !name.contains('/') && std::ranges::count(directory.users().names(), name) == 0 &&
+      !deps.gate->is_in_users_file(name))
+    answer.warning = fmt::format("{} has no password; check the name, unless it logs in with a certificate", subject);
+  if (subject.starts_with(access::kRobotPrefix) && !deps.gate->knows(subject))
+    answer.warning = fmt::format("there is no token {}; see `kraken token ls`", name);
+  if (subject.starts_with("group:") && !name.contains('/') && name != "users" && name != "agents" &&
+      std::ranges::none_of(directory.groups(), has_it))
+    answer.warning = fmt::format("{} has no members yet; see `kraken group add`", subject);
+}
+
+// ---- certificates
+
+/// `name` is "<role>/<label>".
+net::Task<void> revoke_name(Shared deps, std::string name) {
+  const auto second = std::chrono::floor<std::chrono::seconds>(system_clock().wall());
+  KR_CO_CHECK(co_await put(deps, metadata::kRevokedNames.of(name), std::to_string(second.time_since_epoch().count())));
+  // Certificates have whole seconds. One issued after the response must fall into the next.
+  constexpr std::chrono::seconds kTick{1};
+  co_return co_await net::sleep_for(
+      std::clamp<Duration>(second + kTick - system_clock().wall(), Duration::zero(), kTick));
+}
+
+/// Lets the revocation that follows end with the agent's certificate, unless an earlier one lasts longer.
+net::Task<void> limit_revocation(Shared deps, std::string label, metadata::Setting reservation) {
+  const metadata::Settings settings = deps->metadata->settings();
+  const std::string until = access::AgentNames::expiry_of(reservation, system_clock().wall());
+  KR_CO_TRY(const auto earlier, co_await settings.get(metadata::kRevokedNames.of("agent/" + label)));
+  co_return co_await settings.update(access::AgentNames::expiry_row_of(label), [&](std::optional<std::string>& limit) {
+    if (!until.empty() && (!earlier.exists() || (limit && *limit <= until))) limit = until;
+    return Result<>();
+  });
+}
+
+net::Task<Saved> revoke_certificate(Shared deps, Permissions::Certificate request) {
+  const auto& [name, key, accepts_unknown] = request;
+  std::string warning;
+  if (key.empty() && name.starts_with("agent/")) {
+    KR_CO_TRY(const Fleet fleet, co_await list_fleet(*deps->cluster));
+    KR_CO_TRY(warning, fleet.check_revocation(name.substr(name.find('/') + 1)));
+  }
+  const std::string role = name.substr(0, name.find('/'));
+  const std::string label = name.substr(std::min(role.size() + 1, name.size()));
+  if (!key.empty()) {
+    KR_CO_TRY(const Digest fingerprint, Digest::from_hex(key));
+    KR_CO_CHECK(co_await put(deps, metadata::kRevokedKeys.of(fingerprint.hex()), ""));
+  } else if (!label.empty() && (role == "client" || role == "agent" || role == "node")) {
+    if (role == "node" && label == deps->cluster->self)
+      co_return fail(Code::kConflict, "a node cannot revoke itself; use another node with --host");
+    const auto found = co_await find_certificate_holder(*deps, name);
+    if (!found && !accepts_unknown) co_return std::unexpected(found.error());
+    if (!found) warning = fmt::format("no {} is known as {}", role, label);
+    if (role == "agent") {
+      KR_CO_TRY(const auto reservation, co_await deps->metadata->settings().get(access::AgentNames::row_of(label)));
+      if (reservation.exists()) KR_CO_CHECK(co_await limit_revocation(deps, label, reservation));
+    }
+    KR_CO_CHECK(co_await revoke_name(deps, name));
+    // Frees the name, and makes enrolling again cost a token.
+    if (role == "agent") KR_CO_CHECK(co_await put(deps, access::AgentNames::row_of(label), std::nullopt));
+  } else {
+    co_return fail(Code::kInvalidArgument,
+                   "specify a key, or a name of the form client/NAME, agent/NAME or node/LABEL");
+  }
+  KR_CO_TRY(Saved answer, co_await behind(deps));
+  answer.warning = warning;
+  if (role == "node") std::erase(answer.behind, label);
+  co_return answer;
+}
+
+net::Task<api::Revocations> list_revocations(Shared deps) {
+  KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
+  const net::Revocations revoked = Directory::of(settings).revocations();
+  co_return api::Revocations{revoked.keys, revoked.names};
+}
+
+// ---- users and groups
+
+net::Task<Saved> put_user(Shared deps, http::Exchange& exchange, Permissions::User request) {
+  const std::string& name = request.name;
+  KR_CO_TRY(const std::string setting, Directory::user(name));
+  KR_CO_TRY(const std::string hash, co_await exchange.read_all(kHashBytesMax));
+  if (deps->gate->is_in_users_file(name))
+    co_return fail(Code::kConflict,
+                   "user {} is defined in access.htpasswd, which takes precedence; change the password there", name);
+  access::Htpasswd alone;
+  if (const auto good = alone.add(name, hash); !good)
+    co_return fail(Code::kInvalidArgument, "{} {}", name, good.error().detail);
+  const auto change = [&](std::optional<std::string>& stored) -> Result<> {
+    if (stored && *stored != hash && !request.replace)
+      return fail(Code::kConflict, "user {} exists; pass --replace to change their password", name);
+    stored = hash;
+    return {};
+  };
+  KR_CO_CHECK(co_await deps->metadata->settings().update_text(setting, change));
+  co_return co_await behind(deps);
+}
+
+/// A token or certificate does not suffice, because the password would outlast it.
+net::Task<Saved> change_password(Shared deps, http::Exchange& exchange) {
+  const RequestHead& head = exchange.request();
+  const std::string name = head.subject.name.substr(head.subject.name.find(':') + 1);
+  if (head.subject.kind != http::Subject::Kind::kUser || access::credentials(head, "Basic").empty() ||
+      !Directory::user(name) || deps->gate->has_issuer(head.subject.name))
+    co_return fail(Code::kInvalidArgument,
+                   "only a user who has logged in with a password of this cluster can change it");
+  co_return co_await put_user(std::move(deps), exchange, {.name = name, .replace = true});
+}
+
+/// Somebody who gets the name later does not get his rights.
+net::Task<Saved> delete_user(Shared deps, api::ByName request) {
+  const std::string& name = request.name;
+  KR_CO_TRY(const std::string setting, Directory::user(name));
+  KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
+  if (std::ranges::none_of(settings, [&](const auto& one) { return one.name == setting; }))
+    co_return fail(Code::kNotFound,
+                   "user {} not found; to remove a user defined in access.htpasswd, edit that file, and for "
+                   "certificates use `kraken cert revoke`",
+                   name);
+  // First, so that the command can be repeated if it fails halfway.
+  KR_CO_CHECK(co_await revoke_name(deps, "client/" + name));
+  KR_CO_CHECK(co_await remove(
+      deps, [&](std::string_view one) { return one == setting || Directory::is_about(one, "user:" + name); }));
+  KR_CO_TRY(const Saved answer, co_await behind(deps));
+  if (deps->gate->is_in_users_file(name))
+    KR_CO_CHECK(check_nothing_remains({name + " can still log in through access.htpasswd; edit that file"}));
+  co_return answer;
+}
+
+/// A team's group is named like its prefix, so that no team can fill a group that is meant for another. It has
+/// permissions only there, so that a membership gives nothing that the caller could not grant.
+Result<> check_owns_group(const RightsDeps& deps, const RequestHead& head, const std::string& group) {
+  if (may(head, http::Verb::kAdmin, "**")) return {};
+  if (!may(head, http::Verb::kAdmin, group + "/**"))
+    return fail(Code::kDenied,
+                "group:{0} belongs to the administrators of {0}/**; name your groups like your prefix, as PREFIX or "
+                "PREFIX/NAME",
+                group);
+  for (const std::string& pattern : deps.gate->patterns_granted_to("group:" + group))
+    if (!may(head, http::Verb::kAdmin, pattern))
+      return fail(
+          Code::kDenied,
+          "group:{} has permissions outside your repositories, so only the cluster's administrator can change it",
+          group);
+  return {};
+}
+
+net::Task<Saved> change_group(bool enters, Shared deps, const RequestHead& head, Permissions::Member request) {
+  KR_CO_TRY(std::string setting, Directory::member(request.name, request.who));
+  KR_CO_CHECK(check_owns_group(*deps, head, request.name));
+  if (enters) KR_CO_CHECK(check_subject(request.who, deps->gate->issuers()));
+  KR_CO_TRY(const Directory::Settings before, co_await settings_of(deps));
+  KR_CO_CHECK(co_await put(deps, setting, enters ? std::optional(std::string()) : std::nullopt));
+  KR_CO_TRY(Saved answer, co_await behind(deps));
+  if (enters) warn_if_unknown(*deps, Directory::of(before), request.who, answer);
+  if (!enters && std::ranges::none_of(before, [&](const auto& one) { return one.name == setting; })) {
+    if (deps->gate->has_issuer_groups(request.who))
+      co_return fail(
+          Code::kConflict,
+          "nothing was removed: the groups of {} come from its issuer; change them there, or run `kraken user disable`",
+          request.who);
+    answer.warning = fmt::format("{} was not in group:{}; nothing changed", request.who, request.name);
+  }
+  co_return answer;
+}
+
+// ---- rules
+
+/// Compared with what stood there, so that of two changes of one rule at the same moment none is lost.
+net::Task<void> change_rule(Shared deps, std::string name, std::function<Result<>(std::vector<std::string>&)> change) {
+  return deps->metadata->settings().update_text(
+      std::move(name), [change](std::optional<std::string>& text) -> Result<> {
+        std::vector<std::string> may = Directory::may_of(text.value_or(""));
+        KR_CHECK(change(may));
+        text = may.empty() ? std::nullopt : std::optional(Directory::text_of(may));
+        return {};
+      });
+}
+
+void take_out(std::vector<std::string>& from, const std::vector<std::string>& what) {
+  std::erase_if(from, [&](const std::string& one) { return std::ranges::find(what, one) != what.end(); });
+}
+
+net::Task<Saved> grant(Shared deps, const RequestHead& head, Permissions::Rule request) {
+  const config::AccessRule rule{{request.repositories}, {request.to}, Directory::may_of(request.may)};
+  KR_CO_TRY(const std::string name, Directory::rule(rule));
+  KR_CO_CHECK(http::check_admin(head, rule.repositories.front()));
+  KR_CO_CHECK(check_subject(request.to, deps->gate->issuers()));
+  const bool is_robot = request.to.starts_with(access::kRobotPrefix);
+  if (is_robot && std::ranges::count(rule.may, "admin") > 0)
+    co_return fail(Code::kInvalidArgument, "a robot cannot have admin, with which it could renew its token");
+  if (std::ranges::count(rule.may, "admin") > 0 && rule.repositories.front() != "**" &&
+      !access::is_delegable(rule.repositories.front()))
+    co_return fail(Code::kInvalidArgument, "grant admin on 'PREFIX/**' or on '**'");
+  KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
+  const Directory directory = Directory::of(settings);
+  KR_CO_CHECK(co_await deps->gate->store_first_rules(deps->metadata->settings()));
+  const auto change = [&rule](std::vector<std::string>& may) -> Result<> {
+    take_out(may, rule.may);
+    may.insert(may.end(), rule.may.begin(), rule.may.end());
+    return {};
+  };
+  KR_CO_CHECK(co_await change_rule(deps, name, change));
+  KR_CO_TRY(Saved answer, co_await behind(deps));
+  warn_if_unknown(*deps, directory, rule.to.front(), answer);
+  co_return answer;
+}
+
+/// A sentence about the subject's grants inside the pattern; empty if there are none.
+std::string narrower_grants(const RightsDeps& deps, const RequestHead& head, const config::AccessRule& rule) {
+  const std::string& revoked = rule.repositories.front();
+  const auto pattern = RepositoryPattern::parse(revoked);
+  auto grants = deps.gate->patterns_granted_to(access::escape_name(rule.to.front()));
+  std::erase_if(grants, [&](const std::string& one) {
+    return one == revoked || !pattern || !pattern->matches(std::string_view(one)) ||
+           !may(head, http::Verb::kAdmin, one);
+  });
+  return grants.empty() ? "" : fmt::format("{} keeps its permissions on {}", rule.to.front(), fmt::join(grants, ", "));
+}
+
+net::Task<Saved> revoke(Shared deps, const RequestHead& head, Permissions::Rule request) {
+  config::AccessRule rule{{request.repositories}, {request.to}, Directory::may_of(request.may)};
+  const bool is_all = rule.may.empty();
+  if (is_all) rule.may = {"list"};  // any, to name it by
+  KR_CO_TRY(const std::string name, Directory::rule(rule));
+  KR_CO_CHECK(http::check_admin(head, rule.repositories.front()));
+  const std::string narrower = is_all ? narrower_grants(*deps, head, rule) : "";
+  const auto change = [&](std::vector<std::string>& may) -> Result<> {
+    if (may.empty())
+      return fail(Code::kNotFound, "no rule found for {} on {}; {}", rule.to.front(), rule.repositories.front(),
+                  narrower.empty() ? "`kraken grant` lists the rules; change those of access.rules in the configuration"
+                                   : narrower);
+    if (is_all) rule.may = may;
+    take_out(may, rule.may);
+    return {};
+  };
+  KR_CO_CHECK(co_await deps->gate->store_first_rules(deps->metadata->settings()));
+  KR_CO_CHECK(co_await change_rule(deps, name, change));
+  KR_CO_TRY(Saved answer, co_await behind(deps));
+  answer.warning = narrower;
+  Strings remains;
+  // A name that matches the pattern and no narrower one.
+  std::string example = rule.repositories.front();
+  if (const auto stars = example.find("**"); stars != std::string::npos) example.replace(stars, 2, "*/*/*/*");
+  for (const std::string& permission : rule.may) {
+    const auto verb = access::verb_of(permission);
+    const auto still =
+        verb ? deps->gate->explain(access::escape_name(rule.to.front()), *verb, example) : access::Explanation{};
+    if (still.is_allowed) remains.push_back(fmt::format("{} is still {}", permission, still.lines.back()));
+  }
+  KR_CO_CHECK(check_nothing_remains(remains));
+  co_return answer;
+}
+
+// ---- to be seen
+
+net::Task<api::Directory> list(Shared deps, const RequestHead& head) {
+  KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
+  const Directory directory = Directory::of(settings);
+  api::Directory all;
+  const bool sees_all = may(head, http::Verb::kAdmin, "**");
+  auto rules = directory.has_only_rules() ? std::vector<config::AccessRule>() : deps->gate->first_rules();
+  std::ranges::copy(directory.rules(), std::back_inserter(rules));
+  for (const config::AccessRule& rule : rules)
+    if (sees_all || may(head, http::Verb::kAdmin, rule.repositories.front()))
+      all.rules.push_back({rule.to.front(), rule.repositories.front(), rule.may});
+  const bool wants_groups = head.query("groups") == "true";
+  for (auto [who, of] : directory.groups()) {
+    std::erase_if(of, [&](const std::string& group) {
+      return !sees_all && !(wants_groups && may(head, http::Verb::kAdmin, group.substr(group.find(':') + 1) + "/**"));
+    });
+    if (!of.empty()) all.groups.push_back({who, std::move(of)});
+  }
+  if (!sees_all) co_return all;
+  for (const std::string& name : directory.users().names()) {
+    const auto groups = directory.groups().find("user:" + name);
+    all.users.push_back({name, groups == directory.groups().end() ? Strings() : groups->second});
+  }
+  co_return all;
+}
+
+net::Task<api::Explanation> explain(Shared deps, const RequestHead& head, Permissions::Question request) {
+  const auto verb = access::verb_of(request.verb);
+  if (!verb)
+    co_return fail(Code::kInvalidArgument,
+                   "unknown permission \"{:.20}\"; use list, pull, push, overwrite, delete, preheat or admin",
+                   request.verb);
+  KR_CO_CHECK(http::check_admin(head, request.repository));
+  auto found = deps->gate->explain(request.as, *verb, request.repository);
+  // The closest rule may be another team's.
+  if (!found.is_allowed && !may(head, http::Verb::kAdmin, "**")) found.lines.resize(1);
+  co_return api::Explanation{found.is_allowed, found.lines};
+}
+
+}  // namespace
+
+void add_rights_routes(http::Router& router, RightsDeps deps) {
+  const api::Binder serve(router, std::make_shared<const RightsDeps>(deps), [gate = deps.gate]() -> Result<> {
+    if (gate != nullptr) return {};
+    return fail(Code::kUnsupported, "authentication is disabled; set `access.enabled: true`, without `access.open`");
+  });
+  serve(api::kPermissions.list, list);
+  serve(api::kPermissions.node_state, [](const Shared& all) { return RightsState{all->gate->shared_state()}; });
+  serve(api::kPermissions.explain, explain);
+  serve(api::kPermissions.grant, grant);
+  serve(api::kPermissions.revoke, revoke);
+  serve(api::kPermissions.revocations, list_revocations);
+  serve(api::kPermissions.revoke_certificate, revoke_certificate);
+  serve(api::kPermissions.put_user, put_user);
+  serve(api::kPermissions.change_password, change_password);
+  serve(api::kPermissions.remove_user, delete_user);
+  serve(api::kPermissions.add_member, std::bind_front(change_group, true));
+  serve(api::kPermissions.remove_member, std::bind_front(change_group, false));
+}
+
+}  // namespace kraken::admin

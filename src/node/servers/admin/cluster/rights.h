@@ -1,0 +1,26 @@
+#pragma once
+// The routes of `kraken user`, `group`, `grant` and `cert revoke`. A change is answered once all nodes apply it, or
+// five seconds later. Threads: handlers run on any loop. What Deps points to outlives the server.
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "http/router.h"
+#include "src/node/access/gate.h"
+#include "src/node/blobs/forward.h"
+#include "src/node/metadata/client.h"
+
+namespace kraken::admin {
+
+struct StatusDeps;
+
+struct RightsDeps {
+  metadata::Client* metadata = nullptr;
+  access::Gate* gate = nullptr;  // null: nobody is asked who he is
+  const StatusDeps* cluster = nullptr;
+};
+
+void add_rights_routes(http::Router& router, RightsDeps deps);
+
+}  // namespace kraken::admin

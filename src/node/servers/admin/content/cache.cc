@@ -1,0 +1,48 @@
+#include "src/node/servers/admin/content/cache.h"
+
+#include "src/api/admin.h"
+#include "src/api/binder.h"
+#include "src/base/human.h"
+
+namespace kraken::admin {
+namespace {
+
+struct CacheRoutes {
+  metadata::Client& metadata;
+  const tasks::CacheExpiry& expiry;
+
+  net::Task<api::CacheStatus> show() const {
+    KR_CO_TRY(const auto period, co_await expiry.period());
+    KR_CO_TRY(const auto pins, co_await tasks::list_pins(metadata));
+    co_return api::CacheStatus{period.transform(in_seconds), {pins.begin(), pins.end()}};
+  }
+
+  net::Task<api::Dropped> drop(api::ByName request) const {
+    KR_CO_TRY(const std::uint64_t manifests, co_await expiry.drop(request.name));
+    co_return api::Dropped{manifests};
+  }
+
+  net::Task<api::Pinned> pin(api::ByName request) const {
+    KR_CO_TRY(const auto image, tasks::ImageName::parse(request.name));
+    KR_CO_CHECK(co_await tasks::pin_image(metadata, image));
+    co_return api::Pinned{image.str()};
+  }
+
+  net::Task<api::Pinned> unpin(api::ByName request) const {
+    KR_CO_TRY(const auto image, tasks::ImageName::parse(request.name));
+    KR_CO_TRY(const bool was_pinned, co_await tasks::unpin_image(metadata, image));
+    co_return api::Pinned{image.str(), was_pinned};
+  }
+};
+
+}  // namespace
+
+void add_cache_routes(http::Router& router, metadata::Client& metadata, const tasks::CacheExpiry& expiry) {
+  const api::Binder serve(router, CacheRoutes{metadata, expiry});
+  serve(api::kCache.status, &CacheRoutes::show);
+  serve(api::kCache.drop, &CacheRoutes::drop);
+  serve(api::kCache.pin, &CacheRoutes::pin);
+  serve(api::kCache.unpin, &CacheRoutes::unpin);
+}
+
+}  // namespace kraken::admin

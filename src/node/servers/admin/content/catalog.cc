@@ -1,0 +1,297 @@
+#include "src/node/servers/admin/content/catalog.h"
+
+#include <fmt/chrono.h>
+
+#include <algorithm>
+#include <cctype>
+
+#include "http/request_info.h"
+#include "http/rules.h"
+#include "src/api/binder.h"
+#include "src/api/teams.h"
+#include "src/base/human.h"
+#include "src/node/metadata/catalog.h"
+#include "src/node/metadata/image.h"
+#include "src/node/metadata/tag_history.h"
+#include "src/node/metadata/undelete.h"
+#include "src/node/upkeep/repository_size.h"
+#include "src/node/upkeep/untagged.h"
+#include "src/node/upkeep/usage.h"
+
+namespace kraken::admin {
+namespace {
+
+using Search = api::Catalog::Search;
+using Change = api::Catalog::Change;
+using metadata::Client;
+using metadata::Expectation;
+using metadata::state::kPageMax;
+
+constexpr int kScansMax = 200;  // of up to kPageMax names each, per request
+
+/// The size of a page.
+Result<std::uint32_t> limit_of(const Search& search) {
+  if (search.limit == 0 || search.limit > kPageMax)
+    return fail(Code::kInvalidArgument, "limit must be from 1 to {}", kPageMax);
+  return static_cast<std::uint32_t>(search.limit);
+}
+
+bool matches(const Search& search, const std::string& name) {
+  const auto same = [](unsigned char a, unsigned char b) { return std::tolower(a) == std::tolower(b); };
+  return std::search(name.begin(), name.end(), search.q.begin(), search.q.end(), same) != name.end();
+}
+
+api::TagChange change_of(const metadata::state::TagChange& change) {
+  api::TagChange out{.by = api::unless_empty(change.actor)};
+  if (const auto seconds = static_cast<std::time_t>(change.time_ms / 1000))
+    out.time = fmt::format("{:%FT%T}.{:03}Z", fmt::gmtime(seconds), change.time_ms % 1000);
+  if (change.is_recorded()) out.action = metadata::state::name(change.action);
+  return out;
+}
+
+api::Tag tag_of(const TagName& tag, const metadata::TagRow& row, std::string repository = {}) {
+  return {change_of(row.last_move().change),
+          std::move(repository),
+          tag.str(),
+          row.digest.str(),
+          row.revision,
+          std::string(metadata::state::name(row.provenance.origin))};
+}
+
+net::Task<> respond_with_conflict(http::Exchange& exchange, const std::optional<metadata::TagRow>& row) {
+  return exchange.reply(412, {{"Content-Type", "text/plain; charset=utf-8"}},
+                        row ? fmt::format("the tag has changed: it is at revision {} and points to {}\n", row->revision,
+                                          row->digest.str())
+                            : "the tag has changed: it does not exist\n");
+}
+
+net::Task<api::RepositoryList> list_repositories(Client& client, const http::RequestHead& head, Search search) {
+  KR_CO_TRY(const std::uint32_t limit, limit_of(search));
+  std::vector<api::ByName> found;
+  std::string last_visible;  // a cursor must not reveal any other name
+  bool more = true;
+  for (int scans = 0; more && found.size() < search.limit && scans < kScansMax; ++scans) {
+    KR_CO_TRY(const auto page,
+              co_await client.list_repositories(search.after, scans == 0 && search.q.empty() ? limit : kPageMax));
+    more = page.more;
+    for (const Repository& repository : page.repositories) {
+      search.after = repository.str();
+      if (!may(head, http::Verb::kPull, repository.str())) continue;
+      if (found.size() == search.limit) {
+        more = true;
+        break;
+      }
+      last_visible = repository.str();
+      if (matches(search, last_visible)) found.push_back({last_visible});
+    }
+  }
+  if (more && last_visible.empty())
+    co_return fail(Code::kTooLarge,
+                   "too many repositories were skipped for lack of permission; continue with ?after=NAME");
+  co_return api::RepositoryList{std::move(found), more ? last_visible : api::Text()};
+}
+
+/// Rows are stored by name, so every page reads all of them.
+net::Task<api::TagList> list_newest_tags(Client& client, Repository repository, Search search) {
+  std::map<std::string, metadata::state::NamedTag> newest;  // by cursor; one more than the page holds
+  std::uint64_t total = 0;
+  for (std::string after;;) {
+    KR_CO_TRY(const auto page, co_await client.list_tags(repository, after, kPageMax));
+    if (!page.repository_known) co_return fail(Code::kNotFound, "repository {} not found", repository.str());
+    total += page.tags.size();
+    if (total > kScansMax * kPageMax)
+      co_return fail(Code::kTooLarge, "cannot sort more than {} tags by time; sort by name", kScansMax * kPageMax);
+    for (const auto& named : page.tags) {
+      after = named.tag.str();
+      if (!matches(search, after) || (!search.signatures && metadata::names_subject(after))) continue;
+      const auto move = named.row.last_move();
+      std::string cursor = fmt::format("{:016x}{:016x}{}", ~move.change.time_ms, ~move.revision, after);
+      if (cursor > search.after) newest.emplace(std::move(cursor), named);
+      if (newest.size() > search.limit + 1) newest.erase(std::prev(newest.end()));
+    }
+    if (!page.more || page.tags.empty()) break;
+  }
+  const bool more = newest.size() > search.limit;
+  if (more) newest.erase(std::prev(newest.end()));
+  api::TagList list{
+      .repository = repository.str(), .next = more ? newest.rbegin()->first : api::Text(), .total = total};
+  for (const auto& [cursor, named] : newest) list.tags.push_back(tag_of(named.tag, named.row));
+  co_return list;
+}
+
+/// Without the platforms of an index and the attachments of an image, which appear with those.
+net::Task<api::UntaggedList> list_untagged(Client& client, Search search) {
+  KR_CO_TRY(const Repository repository, Repository::parse(search.name));
+  KR_CO_CHECK(limit_of(search));
+  KR_CO_TRY(const Digest from, search.after.empty() ? Result<Digest>(Digest()) : Digest::parse(search.after));
+  std::optional after = metadata::state::NamedManifest{repository, from};
+  std::vector<api::UntaggedList::Image> found;
+  for (int scans = 0; after && found.size() < search.limit && scans < kScansMax; ++scans) {
+    KR_CO_TRY(auto page, co_await tasks::next_untagged(client, repository, after));
+    std::erase_if(page, [&](const auto& one) { return one.is_attached || !matches(search, one.manifest.str()); });
+    if (found.size() + page.size() > search.limit) {
+      page.resize(search.limit - found.size());
+      after = page.back();
+    }
+    for (const auto& one : page) {
+      KR_CO_TRY(const auto manifest, co_await client.get_manifest(repository, one.manifest));
+      const std::chrono::milliseconds pushed(manifest.row ? manifest.row->provenance.time_ms : 0);
+      found.push_back({one.manifest.str(), pushed.count() == 0 ? api::Text() : to_rfc3339(WallTime(pushed))});
+    }
+  }
+  co_return api::UntaggedList{repository.str(), std::move(found), after ? after->manifest.str() : api::Text()};
+}
+
+net::Task<api::RepositorySize> get_size(const std::shared_ptr<tasks::RepositorySizes>& sizes, Client& client,
+                                        api::ByName request) {
+  KR_CO_TRY(const Repository repository, Repository::parse(request.name));
+  KR_CO_TRY(const auto usage, co_await tasks::usage_of(client, repository));
+  tasks::RepositorySize size{.bytes = usage ? usage->bytes : 0};
+  if (!usage || usage->imported > 0) {  // the layers of those come and go
+    KR_CO_TRY(size, co_await sizes->of(repository));
+  }
+  if (!usage) co_return api::RepositorySize{repository.str(), size.bytes, size.is_complete};
+  co_return api::RepositorySize{repository.str(), size.bytes,      size.is_complete,
+                                usage->manifests, usage->imported, usage->bytes};
+}
+
+net::Task<api::TagList> list_tags(Client& client, Search search) {
+  KR_CO_TRY(const Repository repository, Repository::parse(search.name));
+  KR_CO_TRY(const std::uint32_t limit, limit_of(search));
+  if (search.sort == "time") co_return co_await list_newest_tags(client, repository, search);
+  if (search.sort != "name") co_return fail(Code::kInvalidArgument, "sort must be name or time");
+  std::vector<api::Tag> found;
+  bool more = true;
+  for (int scans = 0; more && found.size() < search.limit && scans < kScansMax; ++scans) {
+    KR_CO_TRY(const auto page,
+              co_await client.list_tags(repository, search.after, search.q.empty() ? limit : kPageMax));
+    if (!page.repository_known) co_return fail(Code::kNotFound, "repository {} not found", repository.str());
+    more = page.more;
+    for (const auto& [tag, row] : page.tags) {
+      if (found.size() == search.limit) {
+        more = true;
+        break;
+      }
+      search.after = tag.str();
+      if (matches(search, search.after)) found.push_back(tag_of(tag, row));
+    }
+  }
+  co_return api::TagList{repository.str(), std::move(found), more ? search.after : api::Text()};
+}
+
+net::Task<metadata::TagRow> existing_tag(Client& client, QualifiedTag name) {
+  KR_CO_TRY(auto found, co_await metadata::find_tag(client, name.repository, name.tag, metadata::Intent::kChange));
+  if (!found.row) co_return fail(Code::kNotFound, "tag {} not found", name.str());
+  co_return *std::move(found.row);
+}
+
+net::Task<api::Tag> get_tag(Client& client, Change request) {
+  KR_CO_TRY(const auto name, QualifiedTag::parse(request.tag));
+  if (metadata::has_upstream(client, name.repository)) {
+    KR_CO_TRY(const auto pulled, co_await metadata::find_tag(client, name.repository, name.tag));
+    if (!pulled.row) co_return fail(Code::kNotFound, "tag {} not found", name.str());
+  }
+  KR_CO_TRY(const auto row, co_await existing_tag(client, name));
+  co_return tag_of(name.tag, row, name.repository.str());
+}
+
+net::Task<api::TagHistory> get_history(Client& client, Change request) {
+  KR_CO_TRY(const auto name, QualifiedTag::parse(request.tag));
+  KR_CO_TRY(const auto history, co_await metadata::tag_history(client, name));
+  std::vector<api::TagEvent> events;
+  for (const metadata::TagEvent& event : history.events) {
+    api::TagEvent shown{change_of(event.change), event.revision, {}, events.empty() && history.current};
+    if (event.digest) {
+      shown.digest = event.digest->str();
+      KR_CO_TRY(const auto manifest, co_await client.get_manifest(name.repository, *event.digest));
+      shown.available = manifest.row.has_value();
+    }
+    events.push_back(std::move(shown));
+  }
+  co_return api::TagHistory{name.repository.str(), name.tag.str(), std::move(events)};
+}
+
+Expectation expectation_of(std::optional<std::uint64_t> revision) {
+  if (!revision) return Expectation::any();
+  return *revision == 0 ? Expectation::absent() : Expectation::at(*revision);
+}
+
+/// `reference` is a tag or digest in the repository.
+net::Task<Digest> resolve(Client& client, Repository repository, std::string reference) {
+  if (!reference.contains(':')) {
+    KR_CO_TRY(const TagName tag, TagName::parse(reference));
+    KR_CO_TRY(const auto row, co_await existing_tag(client, {repository, tag}));
+    co_return row.digest;
+  }
+  KR_CO_TRY(const auto name, DigestName::parse(reference));
+  KR_CO_TRY(const Digest digest, co_await metadata::find_content(client, name));
+  KR_CO_TRY(const auto found, co_await metadata::find_manifest(client, repository, digest, metadata::Intent::kChange));
+  if (!found.row) co_return fail(Code::kNotFound, "{} has no manifest {}", repository.str(), reference);
+  co_return digest;
+}
+
+Result<Digest> revert_target(const std::string& revert, const metadata::TagHistory& history) {
+  if (revert == "previous") {
+    for (const metadata::TagEvent& event : history.events)
+      if (event.digest && event.digest != history.events.front().digest) return *event.digest;
+    return fail(Code::kNotFound, "the tag's history has no earlier image");
+  }
+  std::uint64_t revision = 0;
+  KR_CHECK(api::read_parameter("revert", revert, revision));
+  for (const metadata::TagEvent& event : history.events)
+    if (event.digest && event.revision == revision) return *event.digest;
+  return fail(Code::kNotFound, "the tag's history has no image at revision {}", revision);
+}
+
+net::Task<> put_tag(metadata::ManifestReader read, Client& client, http::Exchange& exchange, Change request) {
+  const http::RequestHead& head = exchange.request();
+  metadata::TagAssignment assignment;
+  KR_CO_TRY(assignment.name, QualifiedTag::parse(request.tag));
+  assignment.expect = expectation_of(request.if_revision);
+  const QualifiedTag& name = assignment.name;
+  const auto& to = request.to;
+  if (to.has_value() == request.revert.has_value())
+    co_return fail(Code::kInvalidArgument, "specify either `to` or `revert`");
+  const bool is_conditional = assignment.expect != Expectation::any();
+  if (is_conditional) KR_CO_CHECK(co_await metadata::prepare_tag_change(client, name.repository, name.tag));
+  if (to) {
+    KR_CO_TRY(assignment.manifest, co_await resolve(client, name.repository, *to));
+  } else {
+    KR_CO_TRY(const auto history, co_await metadata::tag_history(client, name));
+    KR_CO_TRY(assignment.manifest, revert_target(*request.revert, history));
+    // A push that arrives meanwhile must not be undone unseen.
+    if (!is_conditional)
+      assignment.expect = history.current ? Expectation::at(history.current->revision) : Expectation::absent();
+  }
+  assignment.keep = !may(head, http::Verb::kOverwrite, name.repository.str());
+  assignment.request = http::info_of(head, to ? TagAction::kSet : TagAction::kRevert);
+  if (head.audit) head.audit->note("digest", assignment.manifest.str());
+  KR_CO_TRY(const auto written, co_await metadata::assign_tag(client, std::move(read), assignment));
+  if (!written.done) co_return co_await respond_with_conflict(exchange, written.row);
+  co_return co_await api::reply(exchange, tag_of(name.tag, *written.row, name.repository.str()));
+}
+
+net::Task<> delete_tag(Client& client, http::Exchange& exchange, Change request) {
+  KR_CO_TRY(const auto name, QualifiedTag::parse(request.tag));
+  const Expectation expect = expectation_of(request.if_revision);
+  KR_CO_TRY(const auto written,
+            co_await client.delete_tag(name.repository, name.tag, expect, false, http::info_of(exchange.request())));
+  if (!written.done) co_return co_await respond_with_conflict(exchange, written.row);
+  co_return co_await api::reply(exchange, api::RemovedTag{name.repository.str(), name.tag.str()});
+}
+
+}  // namespace
+
+void add_catalog_routes(http::Router& router, metadata::Client& metadata, metadata::ManifestReader read) {
+  const api::Binder serve(router, std::ref(metadata));
+  serve(api::kCatalog.repositories, list_repositories);
+  serve(api::kCatalog.tags, list_tags);
+  serve(api::kCatalog.untagged, list_untagged);
+  serve(api::kCatalog.size, std::bind_front(get_size, std::make_shared<tasks::RepositorySizes>(metadata)));
+  serve(api::kCatalog.history, get_history);
+  serve(api::kCatalog.tag, get_tag);
+  serve(api::kCatalog.set_tag, std::bind_front(put_tag, read));
+  serve(api::kCatalog.remove_tag, delete_tag);
+}
+
+}  // namespace kraken::admin

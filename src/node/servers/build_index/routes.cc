@@ -1,0 +1,290 @@
+#include "src/node/servers/build_index/routes.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "http/exchange.h"
+#include "http/request_info.h"
+#include "http/router.h"
+#include "http/url.h"
+#include "src/api/binder.h"
+#include "src/api/uber.h"
+#include "src/node/servers/build_index/listing.h"
+#include "src/core/json_shape.h"
+#include "src/registry/oci/answers.h"
+
+namespace kraken::build_index {
+
+namespace {
+
+using registry::Precondition;
+using registry::PutOutcome;
+using registry::TagValue;
+
+constexpr const char* kRevisionHeader = "Kraken-Tag-Revision";
+constexpr std::size_t kBodyBytesMax = 1u << 20;
+constexpr std::size_t kUnpagedMax = 100'000;  // names; stock has no bound, and no link to go on by
+
+http::Headers text_headers() { return {{"Content-Type", "text/plain; charset=utf-8"}}; }
+
+/// The tag and, where the route has one, the digest of a path; the error is stock's text.
+Result<QualifiedTag> tag_of(const http::Exchange& exchange) {
+  auto tag = QualifiedTag::parse(exchange.param(0));
+  if (!tag) return fail(Code::kInvalidArgument, "parse tag: {}", tag.error().detail);
+  return tag;
+}
+Result<Digest> digest_of(const http::Exchange& exchange) {
+  const auto digest = Digest::parse(exchange.param(1));
+  if (!digest) return fail(Code::kInvalidArgument, "parse digest: {}", digest.error().detail);
+  return *digest;
+}
+
+class Handlers {
+ public:
+  explicit Handlers(Deps deps) : deps_(std::move(deps)) {}
+
+  net::Task<> get_tag(http::Exchange& exchange);
+  net::Task<> put_tag(http::Exchange& exchange);
+  net::Task<> take_tag(http::Exchange& exchange, QualifiedTag tag, Digest digest, registry::Replicated told);
+  net::Task<> delete_tag(http::Exchange& exchange);
+  net::Task<> list_repository(http::Exchange& exchange);
+  net::Task<> list_prefix(http::Exchange& exchange) { return list(exchange, exchange.param(0)); }
+  net::Task<> list_all(http::Exchange& exchange) { return list(exchange, ""); }
+  net::Task<> replicate(http::Exchange& exchange);
+  net::Task<> origin(http::Exchange& exchange) { return api::reply_text(exchange, deps_.origin_address); }
+  net::Task<> duplicate_replicate(http::Exchange& exchange);
+  net::Task<> duplicate_put(http::Exchange& exchange);
+
+ private:
+  /// As the request has it, else the configuration. kInvalidArgument names the words there are.
+  Result<Reads> reads_of(const http::RequestHead& request) const;
+  std::optional<std::string> manifest_to_enclose(const http::RequestHead& request, const content::Checked& manifest) const;
+  net::Task<> list(http::Exchange& exchange, std::string prefix);
+  net::Task<> answer_put(http::Exchange& exchange, const Precondition& precondition, Result<PutOutcome> outcome);
+  net::Task<> answer_conflict(http::Exchange& exchange, const Precondition& precondition,
+                              const std::optional<TagValue>& winner);
+
+  const Deps deps_;
+};
+
+Result<Reads> Handlers::reads_of(const http::RequestHead& request) const {
+  KR_TRY(const bool stale, registry::stale_asked(request));
+  if (stale) return Reads::kReplica;
+  const std::string_view rule = request.headers.first(registry::kTagsHeader);
+  if (rule.empty()) return deps_.reads;
+  if (rule == registry::kTagsStrict) return Reads::kStrict;
+  if (rule == registry::kTagsWithoutQuorum) return Reads::kWithoutQuorum;
+  return fail(Code::kInvalidArgument, "invalid {} '{}': expected {} or {}", registry::kTagsHeader, rule, registry::kTagsStrict, registry::kTagsWithoutQuorum);
+}
+
+std::optional<std::string> Handlers::manifest_to_enclose(const http::RequestHead& request, const content::Checked& manifest) const {
+  const std::string_view known = request.headers.first(registry::kKnownManifestHeader);
+  if (known.empty() || known == manifest.digest.str() || !deps_.manifest_at_hand) return std::nullopt;
+  return deps_.manifest_at_hand(manifest);
+}
+
+net::Task<> Handlers::get_tag(http::Exchange& exchange) {
+  KR_CO_TRY(auto tag, tag_of(exchange));
+  KR_CO_TRY(auto reads, reads_of(exchange.request()));
+  if (exchange.request().query("upstream") == "true") reads = Reads::kUpstream;
+  auto reading = deps_.tags->get(tag, reads);
+  auto found = co_await std::move(reading);
+  // A stale 404 proves nothing. Only a client that chose the mode knows to ask again.
+  if (found && !found->value && found->stale && reads == Reads::kWithoutQuorum && !exchange.request().headers.has(registry::kTagsHeader))
+    found = co_await deps_.tags->get(tag, Reads::kStrict);
+  if (!found) co_return std::unexpected(found.error());
+  http::Headers headers;
+  if (found->value || found->stale) headers = text_headers();
+  if (found->stale) registry::add_stale_headers(headers, *found->stale);
+  if (const std::string cluster = deps_.replicas == nullptr ? "" : deps_.replicas->cluster(); !cluster.empty())
+    headers.add(std::string(kClusterHeader), cluster);
+  if (!found->value) co_return co_await exchange.reply(404, std::move(headers), "");
+  KR_CO_TRY(auto permit, content::Permit::for_request(exchange.request(), tag.repository));
+  KR_CO_TRY(const content::Checked checked, deps_.store->check(std::move(permit), found->value->digest));
+  // Another cluster only looks whether it has the same.
+  const bool is_pull = exchange.request().method == http::Method::kGet && exchange.request().headers.first(kClusterHeader).empty();
+  if (deps_.pulls != nullptr && is_pull) deps_.pulls->resolved(tag);
+  headers.add(kRevisionHeader, std::to_string(found->value->revision));
+  if (found->value->pushed_as) headers.add(std::string(registry::kPushedAsHeader), found->value->pushed_as->str());
+  if (std::string traits = found->value->traits.str(); !traits.empty()) headers.add(std::string(registry::kTagTraitsHeader), std::move(traits));
+  std::string body = found->value->digest.str();
+  if (const auto manifest = manifest_to_enclose(exchange.request(), checked)) {
+    headers.add("Vary", std::string(registry::kKnownManifestHeader));  // no cache may give this to a stock agent
+    body += "\n" + *manifest;
+  }
+  co_return co_await exchange.reply(200, std::move(headers), std::move(body));
+}
+
+net::Task<> Handlers::answer_conflict(http::Exchange& exchange, const Precondition& precondition,
+                                      const std::optional<TagValue>& winner) {
+  auto headers = text_headers();
+  if (winner) headers.add(kRevisionHeader, std::to_string(winner->revision));
+  return exchange.reply(precondition.if_none_match.empty() ? 412 : 409, std::move(headers), winner ? winner->digest.str() : "");
+}
+
+net::Task<> Handlers::answer_put(http::Exchange& exchange, const Precondition& precondition,
+                                 Result<PutOutcome> outcome) {
+  if (!outcome) {
+    // Stock answers 500 to what is wrong with the manifest or missing, and says where it stood. Whoever replicates a tag here then tries again
+    // every half a minute, for ever (uber/kraken lib/persistedretry/manager.go exec, pollRetries); a stock proxy tells its client that the push
+    // has failed, whatever the code (lib/dockerregistry/transfer/rw_transferer.go PutTag).
+    if (outcome.error().code == Code::kInvalidArgument)
+      return api::reply_text(exchange, "resolve dependencies: download manifest: " + outcome.error().detail, 500);
+    if (outcome.error().code == Code::kNotFound)
+      return api::reply_text(exchange, "resolve dependencies: download manifest: blob not found: " + outcome.error().detail, 500);
+    return api::failure(outcome.error());
+  }
+  switch (outcome->what) {
+    case PutOutcome::What::kReferencesMissing:
+      return api::reply_text(exchange, "cannot upload tag, missing dependency " +
+                        (outcome->missing.empty() ? std::string() : outcome->missing.front().str()) +
+                        (outcome->why.empty() ? std::string() : ": " + outcome->why), 500);
+    case PutOutcome::What::kConflict:
+      return answer_conflict(exchange, precondition, outcome->winner);
+    case PutOutcome::What::kStored:
+      break;
+  }
+  http::Headers headers;
+  if (outcome->revision != 0) headers.add(kRevisionHeader, std::to_string(outcome->revision));
+  if (!outcome->warning.empty()) headers.add("Warning", registry::warning_of(outcome->warning));
+  return exchange.reply(200, std::move(headers), "");
+}
+
+net::Task<> Handlers::put_tag(http::Exchange& exchange) {
+  KR_CO_TRY(auto tag, tag_of(exchange));
+  KR_CO_TRY(const auto digest, digest_of(exchange));
+  KR_CO_CHECK(deps_.store->check_push(digest));
+  if (const auto replicate = exchange.request().query("replicate");
+      replicate && *replicate != "true" && *replicate != "false" && !replicate->empty())
+    co_return co_await api::reply_text(exchange, "parse query arg `replicate`: '" + *replicate + "': expected true or false", 400);
+  KR_CO_TRY(const auto told, registry::parse_replicated(exchange.request()));
+  if (deps_.replicas != nullptr && told && told->version)
+    co_return co_await take_tag(exchange, std::move(tag), digest, *told);
+  KR_CO_TRY(const auto precondition, registry::parse_precondition(exchange.request().headers));
+  auto putting = deps_.tags->put(std::move(tag), digest, precondition, http::actor_of(exchange.request()));
+  auto outcome = co_await std::move(putting);
+  co_return co_await answer_put(exchange, precondition, std::move(outcome));
+}
+
+/// Of another cluster of ours that speaks stock's protocol. It reads the tag back, and so hears of a later value.
+net::Task<> Handlers::take_tag(http::Exchange& exchange, QualifiedTag tag, Digest digest, registry::Replicated told) {
+  auto outcome = co_await deps_.tags->bring(tag.repository, digest, told.from);
+  if (outcome && outcome->what == PutOutcome::What::kStored) {
+    const auto taken = co_await deps_.replicas->take(std::move(tag.repository), std::move(tag.tag), digest,
+                                                     std::move(told.from), *std::move(told.version));
+    if (!taken) outcome = std::unexpected(taken.error());
+  }
+  const Precondition none;
+  co_return co_await answer_put(exchange, none, std::move(outcome));
+}
+
+net::Task<> Handlers::delete_tag(http::Exchange& exchange) {
+  KR_CO_TRY(auto tag, tag_of(exchange));
+  KR_CO_TRY(const auto precondition, registry::parse_precondition(exchange.request().headers));
+  auto removing = deps_.tags->remove(std::move(tag), precondition, http::actor_of(exchange.request()));
+  KR_CO_TRY(const auto outcome, co_await std::move(removing));
+  if (outcome.conflict) co_return co_await answer_conflict(exchange, precondition, outcome.winner);
+  co_return co_await exchange.reply(202);
+}
+
+net::Task<> Handlers::list_repository(http::Exchange& exchange) {
+  KR_CO_TRY(auto repository, Repository::parse(exchange.param(0)));
+  KR_CO_TRY(const auto asked, parse_list_request(exchange.request()));
+  KR_CO_TRY(const auto reads, reads_of(exchange.request()));
+  const std::size_t offset_from = asked.offset.rfind(':') + 1;  // 0 without one
+  const std::size_t count = asked.paged ? asked.limit : kUnpagedMax;
+  registry::Page page;
+  std::string after = asked.offset.substr(offset_from);
+  do {
+    KR_CO_TRY(auto more,
+              co_await deps_.tags->tags(repository, after, std::min(count - page.names.size(), registry::kPageMax), reads));
+    registry::add_staleness(page.stale, more.stale);
+    page.more = more.more && !more.names.empty();
+    if (!more.names.empty()) after = more.names.back();
+    std::ranges::move(more.names, std::back_inserter(page.names));
+  } while (page.more && page.names.size() < count);
+  const std::string next = page.more ? page.names.back() : "";
+  auto headers = text_headers();
+  if (page.stale) registry::add_stale_headers(headers, *page.stale);
+  auto json = listing_json(exchange.request(), asked, page.names, next);
+  co_return co_await exchange.reply(200, std::move(headers), std::move(json));
+}
+
+net::Task<> Handlers::list(http::Exchange& exchange, std::string prefix_text) {
+  KR_CO_TRY(auto prefix, parse_prefix(prefix_text));
+  KR_CO_TRY(const auto asked, parse_list_request(exchange.request()));
+  KR_CO_TRY(const auto reads, reads_of(exchange.request()));
+  auto listing = list_tags(*deps_.tags, std::move(prefix), asked.offset, asked.paged ? asked.limit : kUnpagedMax, reads);
+  KR_CO_TRY(const auto page, co_await std::move(listing));
+  const std::string next = page.more && !page.names.empty() ? page.names.back() : "";
+  auto headers = text_headers();
+  if (page.stale) registry::add_stale_headers(headers, *page.stale);
+  auto json = listing_json(exchange.request(), asked, page.names, next);
+  co_return co_await exchange.reply(200, std::move(headers), std::move(json));
+}
+
+net::Task<> Handlers::replicate(http::Exchange& exchange) {
+  KR_CO_TRY(auto tag, tag_of(exchange));
+  auto reading = deps_.tags->get(tag, Reads::kStrict);
+  KR_CO_TRY(const auto found, co_await std::move(reading));
+  if (!found.value) co_return co_await exchange.reply(404);
+  if (deps_.replicate) {
+    KR_CO_CHECK(co_await deps_.replicate(std::move(tag)));
+  }
+  co_return co_await exchange.reply(200);
+}
+
+/// What a stock neighbour sends after a put of its own. The delay staggers stock's write-backs; here one task does it.
+Result<> check_duplicate(const std::string& body) {
+  if (!is_json_object(body)) return fail(Code::kInvalidArgument, "decode body: not a JSON object");
+  return {};
+}
+
+net::Task<> Handlers::duplicate_replicate(http::Exchange& exchange) {
+  KR_CO_TRY(auto tag, tag_of(exchange));
+  KR_CO_CHECK(digest_of(exchange));
+  KR_CO_TRY(const auto body, co_await exchange.read_all(kBodyBytesMax));
+  KR_CO_CHECK(check_duplicate(body));
+  // The put itself, which comes to this cluster too, has made the tasks; where the tag is there already, they are made again.
+  if (deps_.replicate) {
+    const auto added = co_await deps_.replicate(std::move(tag));
+    if (!added && added.error().code != Code::kNotFound) co_return std::unexpected(added.error());
+  }
+  co_return co_await exchange.reply(200);
+}
+
+net::Task<> Handlers::duplicate_put(http::Exchange& exchange) {
+  KR_CO_TRY(auto tag, tag_of(exchange));
+  KR_CO_TRY(const auto digest, digest_of(exchange));
+  KR_CO_TRY(const auto body, co_await exchange.read_all(kBodyBytesMax));
+  KR_CO_CHECK(check_duplicate(body));
+  KR_CO_TRY(const auto stands, co_await deps_.tags->get(tag, Reads::kStrict));
+  if (stands.value && stands.value->digest == digest) co_return co_await exchange.reply(200);
+  const Precondition none;
+  auto putting = deps_.tags->put(std::move(tag), digest, none, http::actor_of(exchange.request()));
+  auto outcome = co_await std::move(putting);
+  // A neighbour sends its duplicate again after 429, 502, 503 and 504, and not after the 500 that says the same to whoever puts a tag
+  // (uber/kraken build-index/tagclient/client.go DuplicatePut, utils/httputil/httputil.go retryableCodes).
+  if (outcome && outcome->what == PutOutcome::What::kReferencesMissing)
+    outcome = fail(Code::kUnavailable, "missing dependency {}", outcome->missing.empty() ? "" : outcome->missing.front().str());
+  if (!outcome && outcome.error().code == Code::kNotFound) outcome.error().code = Code::kUnavailable;
+  co_return co_await answer_put(exchange, none, std::move(outcome));
+}
+
+}  // namespace
+
+void add_routes(http::Router& router, Deps deps) {
+  const api::Binder serve(router, std::make_shared<Handlers>(std::move(deps)));
+  serve(api::kBuildIndex.get_tag, &Handlers::get_tag);
+  serve(api::kBuildIndex.delete_tag, &Handlers::delete_tag);
+  serve(api::kBuildIndex.put_tag, &Handlers::put_tag);
+  serve(api::kBuildIndex.list_repository, &Handlers::list_repository);
+  serve(api::kBuildIndex.list_all, &Handlers::list_all);
+  serve(api::kBuildIndex.list_prefix, &Handlers::list_prefix);
+  serve(api::kBuildIndex.replicate, &Handlers::replicate);
+  serve(api::kBuildIndex.origin, &Handlers::origin);
+  serve(api::kBuildIndex.duplicate_replicate, &Handlers::duplicate_replicate);
+  serve(api::kBuildIndex.duplicate_put, &Handlers::duplicate_put);
+}
+
+}  // namespace kraken::build_index

@@ -1,0 +1,88 @@
+// The retention rules that teams set for themselves.
+
+#include "config/expression.h"
+#include "config/values.h"
+#include "http/request_info.h"
+#include "src/api/messages/retention.h"
+#include "src/core/repository_pattern.h"
+#include "src/node/metadata/settings.h"
+#include "src/node/teams/routes.h"
+#include "src/node/upkeep/retention_rules.h"
+
+namespace kraken::teams {
+namespace {
+
+using http::RequestHead;
+using metadata::kRetentionRules;
+
+constexpr std::size_t kRetentionRulesMax = 10'000;
+constexpr std::uint64_t kNewestMax = 1'000'000;
+
+Result<std::uint64_t> seconds_of(const std::string& text, const char* name) {
+  if (text.empty()) return 0;
+  const auto period = config::parse_duration(text);
+  if (!period) return std::unexpected(period.error().within(name));
+  if (*period < std::chrono::seconds(1) || *period > std::chrono::days(36500))
+    return fail(Code::kInvalidArgument, "{}: \"{:.40}\" is not a period such as 12h or 30d", name, text);
+  return static_cast<std::uint64_t>(*period / std::chrono::seconds(1));
+}
+
+Result<tasks::StoredRetention> rule_of(const RequestHead& head, const api::Teams::Retention& request) {
+  tasks::StoredRetention rule{request.repositories, http::actor_of(head), system_clock().wall(), request.tags,
+                              request.newest};
+  KR_TRY(rule.pushed_within_s, seconds_of(request.pushed_within, "pushed_within"));
+  KR_TRY(rule.pulled_within_s, seconds_of(request.pulled_within, "pulled_within"));
+  KR_TRY(rule.untagged_s, seconds_of(request.untagged, "untagged"));
+  if (rule.newest > kNewestMax) return fail(Code::kInvalidArgument, "newest must be at most {}", kNewestMax);
+  const bool keeps_tags = rule.newest + rule.pushed_within_s + rule.pulled_within_s > 0;
+  if (!keeps_tags && (!rule.tags.empty() || rule.untagged_s == 0))
+    return fail(Code::kInvalidArgument,
+                "say which tags to keep (newest, pushed within or pulled within), or how long to keep untagged images");
+  if (keeps_tags && rule.tags.empty())
+    return fail(Code::kInvalidArgument, "say which tags the rule may delete; `--tags '.*'` stands for all");
+  if (keeps_tags) KR_CHECK(config::check_tag_expression(rule.tags));
+  KR_CHECK(tasks::RetentionRules::make({rule.rule()}));
+  return rule;
+}
+
+net::Task<Applied> set_retention(Context& context, const RequestHead& head, api::Teams::Retention request) {
+  KR_CO_CHECK(RepositoryPattern::parse(request.repositories));
+  KR_CO_CHECK(http::check_admin(head, request.repositories));
+  const auto row = kRetentionRules.of(request.repositories);
+  if (head.method == http::Method::kDelete)
+    co_return co_await remove_row(context, row, request.repositories + " had no stored retention rule");
+  KR_CO_TRY(const auto rule, rule_of(head, request));
+  const auto rules = context.service.deps.settings.below(kRetentionRules.prefix);
+  if (rules.size() >= kRetentionRulesMax && std::ranges::count(rules, row, &metadata::Setting::name) == 0)
+    co_return fail(Code::kTooLarge, "the cluster has {} retention rules; remove some", kRetentionRulesMax);
+  const auto change = [&](std::optional<tasks::StoredRetention>& stored) -> Result<> {
+    if (stored && stored->deletes_like(rule)) return {};  // setting it again does not put it off
+    if (stored && !request.replace)
+      return fail(Code::kConflict, "{} has another rule, see `kraken retention ls`; pass --replace to change it",
+                  request.repositories);
+    stored = rule;
+    return {};
+  };
+  KR_CO_CHECK(co_await context.metadata.settings().update(row, change));
+  co_return co_await await_nodes(context, row);
+}
+
+net::Task<tasks::StoredRetentions> list_retention(Context& context, const RequestHead& head) {
+  KR_CO_TRY(const auto rows, co_await context.metadata.settings().list(kRetentionRules.prefix));
+  tasks::StoredRetentions all;
+  for (const metadata::Setting& row : rows) {
+    KR_CO_TRY(auto rule, kRetentionRules.value_of(row));
+    if (http::check_admin(head, rule.repositories)) all.rules.push_back(std::move(rule));
+  }
+  co_return all;
+}
+
+}  // namespace
+
+void add_retention_routes(const Binder& serve) {
+  serve(api::kTeams.retention_rules, list_retention);
+  serve(api::kTeams.set_retention, set_retention);
+  serve(api::kTeams.remove_retention, set_retention);
+}
+
+}  // namespace kraken::teams

@@ -1,0 +1,49 @@
+#pragma once
+// The routes of this folder (docs/reference/http-api.md). Threads: any loop. The context outlives the servers.
+
+#include "src/api/binder.h"
+#include "src/api/teams.h"
+#include "src/node/metadata/manifest_push.h"
+#include "src/node/peers/ask_nodes.h"
+#include "src/node/teams/service.h"
+#include "src/node/teams/usage_report.h"
+
+namespace kraken::teams {
+
+struct Context {
+  Service& service;
+  const admin::StatusDeps& cluster;
+  blobs::Service& blobs;
+  metadata::ManifestReader read_manifest;
+  metadata::Client& metadata = service.deps.metadata;
+  UsageReporter reporter{service, cluster};
+};
+
+void add_routes(http::Router& router, Context& context);
+/// The pull secrets that clients have lent to the nodes that are up.
+net::Task<Names> borrow_secrets(const admin::StatusDeps& cluster, std::function<bool(const std::string&)> is_up,
+                                std::string repository);
+
+/// The open uploads of the other nodes that are up.
+net::Task<std::vector<Usage>> uploads_elsewhere(const admin::StatusDeps& cluster,
+                                                std::function<bool(const std::string&)> is_up);
+
+// The rest is private to this folder.
+
+using Binder = api::Binder<std::reference_wrapper<Context>>;
+void add_account_routes(const Binder& serve);
+void add_block_routes(const Binder& serve);
+void add_usage_routes(const Binder& serve);
+void add_retention_routes(const Binder& serve);
+/// Also before the cluster version of the others.
+void add_secret_routes(http::Router& router, Context& context);
+net::Task<Whereabouts> find_digest(Context& context, api::ByDigest request);
+
+/// `text` may be a SHA-512, or lack its algorithm.
+net::Task<Digest> digest_parameter(Context& context, std::string text);
+/// Waits until all nodes enforce the rows that start with `prefix`.
+net::Task<Applied> await_nodes(Context& context, std::string prefix, Applied applied = {});
+/// Removes a row, and waits likewise. Removing a missing one gives `warning`.
+net::Task<Applied> remove_row(Context& context, std::string name, std::string warning);
+
+}  // namespace kraken::teams

@@ -1,0 +1,60 @@
+#pragma once
+// A node's quotas, blocks, robot tokens and pull secrets. Threads: any.
+
+#include "src/core/agent_policy.h"
+#include "src/node/access/gate.h"
+#include "src/node/metadata/client.h"
+#include "src/node/metadata/settings_follower.h"
+#include "src/node/teams/pull_secrets.h"
+#include "src/node/teams/quotas.h"
+
+namespace kraken::teams {
+
+class Service {
+ public:
+  /// All outlive it.
+  struct Deps {
+    metadata::Client& metadata;
+    metadata::SettingsFollower& settings;
+    BlockList& blocks;
+    access::Gate* gate;           // null without authentication
+    backend::Backends* backends;  // may be null
+    bool has_passthrough;
+  };
+  /// Applies the rows in `store`.
+  Service(Deps dependencies, const kv::View& store);
+  void start(net::Scope& scope);
+
+  std::shared_ptr<const AgentPolicy> agent_policy() const;
+  std::vector<Block> blocks() const;
+  /// A sentence about the team that stores most, as of a minute ago. Empty if there is none.
+  std::string largest_team() const;
+  /// For `kraken status`.
+  std::vector<std::string> notes() const;
+  /// Reads, changes and writes a robot, until no other change comes between. kNotFound.
+  net::Task<> change_robot(std::string name, metadata::Settings::Change<access::Robot> change) const;
+  /// Records the robots' uses, and removes what has expired. `start` repeats it.
+  net::Task<> tidy();
+
+  const Deps deps;
+  Activity activity;
+  Quotas quotas{deps.metadata, activity};
+  CachedRepositories cached{deps.metadata};
+  PullSecrets pull_secrets{deps.has_passthrough ? deps.backends : nullptr, cached};
+
+ private:
+  void apply(const std::vector<metadata::Setting>& changes);
+  void publish_blocks();
+  net::Task<> keep_up();
+  net::Task<> measure();
+  net::Task<> forget_permissions(std::string subject) const;
+  net::Task<> tidy_cached(std::vector<Usage> repositories);
+
+  Quotas::Limits limits_;                // only `apply` uses it
+  mutable std::mutex mutex_;             // guards the rest
+  std::map<std::string, Block> blocks_;  // by row
+  std::shared_ptr<const AgentPolicy> agent_policy_;
+  std::string largest_team_;
+};
+
+}  // namespace kraken::teams

@@ -1,0 +1,70 @@
+#include "src/node/teams/stored.h"
+
+#include "src/core/repository_pattern.h"
+#include "src/net/parallel.h"
+#include "src/node/metadata/client_ask.h"
+
+namespace kraken::teams {
+namespace {
+
+namespace state = metadata::state;
+
+constexpr std::size_t kReadsAtOnce = 16;
+
+net::Task<> add_stored(metadata::Client& metadata, metadata::ShardId shard, std::string prefix, metadata::Read read,
+                       std::vector<Usage>& all) {
+  for (state::ListUsages query{prefix};;) {
+    KR_CO_TRY(const auto page, co_await ask(metadata, shard, query, read));
+    for (const auto& [repository, row] : page.usages)
+      all.push_back({.name = repository.str(),
+                     .stored_bytes = row.bytes,
+                     .manifests = row.manifests,
+                     .cached_manifests = row.imported});
+    if (page.usages.size() < state::kPageMax) co_return Result<>();
+    query.after = page.usages.back().repository;
+  }
+}
+
+net::Task<> add_garbage(metadata::Client& metadata, metadata::ShardId shard, state::ListGarbage query,
+                        metadata::Read read, const RepositoryPattern& pattern, Garbage& garbage) {
+  for (;;) {
+    KR_CO_TRY(const auto page, co_await ask(metadata, shard, query, read));
+    for (const auto& [repository, sum] : page.sums) {
+      if (!pattern.matches(repository)) continue;
+      garbage.bytes[repository.str()] += sum.bytes;
+      garbage.blobs += sum.blobs;
+    }
+    if (page.sums.size() < state::kPageMax) co_return Result<>();
+    query.after = page.sums.back().repository;
+  }
+}
+
+net::Task<> on_each_shard(const metadata::Shards& shards, std::function<net::Task<>(metadata::ShardId)> work) {
+  std::vector<net::Task<>> tasks;
+  for (std::uint32_t i = 0; i < shards.count(); ++i) tasks.push_back(work(shards.at(i)));
+  for (const auto& done : co_await net::parallel(std::move(tasks), kReadsAtOnce)) KR_CO_CHECK(done);
+  co_return Result<>();
+}
+
+}  // namespace
+
+net::Task<std::vector<Usage>> stored_in(metadata::Client& metadata, std::string pattern, metadata::Read read) {
+  KR_CO_TRY(const auto parsed, RepositoryPattern::parse(pattern));
+  const std::string prefix = pattern.substr(0, pattern.find('*'));
+  std::vector<Usage> all;
+  KR_CO_CHECK(co_await on_each_shard(
+      metadata.shards(), [&](metadata::ShardId shard) { return add_stored(metadata, shard, prefix, read, all); }));
+  std::erase_if(all, [&](const Usage& one) { return !parsed.matches(std::string_view(one.name)); });
+  co_return all;
+}
+
+net::Task<Garbage> garbage_in(metadata::Client& metadata, std::string pattern, metadata::Read read) {
+  KR_CO_TRY(const auto parsed, RepositoryPattern::parse(pattern));
+  Garbage garbage;
+  KR_CO_CHECK(co_await on_each_shard(metadata.shards(), [&](metadata::ShardId shard) {
+    return add_garbage(metadata, shard, {pattern.substr(0, pattern.find('*'))}, read, parsed, garbage);
+  }));
+  co_return garbage;
+}
+
+}  // namespace kraken::teams

@@ -1,0 +1,31 @@
+#pragma once
+// `kraken usage`: who stores and does how much. Threads: any loop.
+
+#include "src/node/health/status.h"
+#include "src/node/teams/service.h"
+#include "src/node/teams/stored.h"
+#include "src/node/upkeep/repository_size.h"
+
+namespace kraken::teams {
+
+class UsageReporter {
+ public:
+  UsageReporter(Service& service, const admin::StatusDeps& cluster) : service_(service), cluster_(cluster) {}
+
+  /// Of the matching repositories that the caller may pull or administers. Lists them only if there is a pattern.
+  net::Task<UsageReport> report(const http::RequestHead& head, std::string pattern);
+  /// This node's uploads and traffic, under `repositories`.
+  net::Task<UsageReport> own_traffic();
+
+ private:
+  /// Fills in `untagged_bytes` and `cached_bytes`, unless that takes beyond the deadline.
+  net::Task<> survey(Usage& repository, MonotonicTime deadline);
+  net::Task<std::vector<Usage>> gather(std::string pattern, Names& incomplete);
+
+  Service& service_;
+  const admin::StatusDeps& cluster_;
+  tasks::RepositorySizes sizes_{service_.deps.metadata};
+  TtlCache<std::optional<std::uint64_t>> untagged_{10'000};
+};
+
+}  // namespace kraken::teams

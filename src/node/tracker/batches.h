@@ -1,0 +1,11 @@
+#pragma once
+// Requests that cover many blobs at once; docs/design/peer-protocol.md has their JSON. Threads: any loop.
+
+#include "src/node/tracker/routes.h"
+
+namespace kraken::tracker {
+
+/// POST /namespace/<ns>/lookup, /namespace/<ns>/announce, /seeds and /capabilities.
+void add_batch_routes(http::Router& router, Deps deps);
+
+}  // namespace kraken::tracker

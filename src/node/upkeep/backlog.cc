@@ -1,0 +1,74 @@
+#include "src/node/upkeep/backlog.h"
+
+#include "src/base/log.h"
+#include "src/net/deadline.h"
+
+namespace kraken::tasks {
+
+void Backlog::add(metadata::ShardId shard, Place from) {
+  shards_.try_emplace(shard, Waiting{.after = from}).first->second.is_added = true;
+  added_.notify();
+}
+
+std::optional<metadata::ShardId> Backlog::next_shard() const {
+  const MonotonicTime now = system_clock().monotonic();
+  std::optional<metadata::ShardId> first;
+  for (const auto& [shard, waiting] : shards_) {
+    if (waiting.not_before > now) continue;
+    if (shard > last_) return shard;
+    if (!first) first = shard;
+  }
+  return first;
+}
+
+net::Task<void> Backlog::run() {
+  Throttle throttle(work_.push_load);
+  for (;;) {
+    const std::uint64_t seen = added_.version();
+    const auto shard = next_shard();
+    if (!shard) {
+      auto waited = co_await added_.wait(seen, shards_.empty() ? std::chrono::hours(1) : work_.retry_after);
+      if (!waited && waited.error().code == Code::kCancelled) co_return waited;
+      continue;
+    }
+    last_ = *shard;
+    KR_CO_CHECK(co_await run_page(*shard, throttle.begin_step(work_.page_max)));
+    const Duration pause = throttle.end_step();
+    KR_CO_CHECK(co_await (pause > Duration::zero() ? net::sleep_for(pause) : net::yield()));
+  }
+}
+
+net::Task<void> Backlog::run_page(metadata::ShardId shard, std::uint32_t limit) {
+  shards_.at(shard).is_added = false;
+  // Of all kinds: a read that passes over the others has no bound.
+  metadata::state::ListTasks query{.runnable = true, .kind = {}, .after = shards_.at(shard).after, .limit = limit};
+  auto listed = co_await metadata_.list_tasks(shard, query);
+  Result<> done;
+  if (listed) {
+    if (!listed->tasks.empty()) query.after = listed->tasks.back().key;
+    std::erase_if(listed->tasks, [&](const auto& task) { return task.row.kind != work_.kind; });
+    if (!listed->tasks.empty()) done = co_await work_.run(shard, std::move(listed->tasks));
+  } else {
+    done = std::unexpected(listed.error());
+  }
+  if (!done && done.error().code == Code::kCancelled) co_return std::unexpected(done.error());
+
+  const auto found = shards_.find(shard);
+  if (found == shards_.end()) co_return Result<>();
+  Waiting& waiting = found->second;
+  waiting.after = query.after;
+  if (!done) {
+    waiting.has_failed = true;
+    waiting.not_before = system_clock().monotonic() + work_.retry_after;
+    log::debug("tasks.again", "shard={} kind={} error={}", shard.value(), name(work_.kind), done.error().to_string());
+  }
+  if (listed && listed->more) co_return Result<>();
+  if (std::exchange(waiting.has_failed, false)) {
+    waiting.after.reset();
+  } else if (!waiting.is_added) {
+    shards_.erase(found);
+  }
+  co_return Result<>();
+}
+
+}  // namespace kraken::tasks

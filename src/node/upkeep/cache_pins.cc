@@ -1,0 +1,118 @@
+#include "src/node/upkeep/cache_pins.h"
+
+#include "src/node/metadata/catalog.h"
+#include "src/node/metadata/image.h"
+#include "src/node/metadata/lost.h"
+#include "src/node/metadata/settings.h"
+
+namespace kraken::tasks {
+namespace {
+
+using metadata::kPins;
+
+constexpr std::size_t kPinsMax = 1000;  // each eviction resolves them all
+
+}  // namespace
+
+Result<ImageName> ImageName::parse(std::string_view text) {
+  const std::size_t at = text.find('@');
+  if (at == std::string_view::npos) {
+    KR_TRY(const auto name, QualifiedTag::parse(text));
+    return ImageName{name.repository, name.tag};
+  }
+  KR_TRY(const auto repository, Repository::parse(text.substr(0, std::min(at, text.find(':')))));
+  KR_TRY(const auto digest, Digest::parse(text.substr(at + 1)));
+  return ImageName{repository, std::nullopt, digest};
+}
+
+net::Task<std::optional<Digest>> resolve_image(metadata::Client& metadata, ImageName name) {
+  if (!name.tag) co_return name.digest;
+  KR_CO_TRY(const auto found, co_await metadata.get_tag(name.repository, *name.tag));
+  co_return found.row ? std::optional(found.row->digest) : std::nullopt;
+}
+
+net::Task<> pin_image(metadata::Client& metadata, ImageName name) {
+  if (name.tag) KR_CO_CHECK(co_await metadata::prepare_tag_change(metadata, name.repository, *name.tag));
+  KR_CO_TRY(const auto digest, co_await resolve_image(metadata, name));
+  if (!digest) co_return fail(Code::kNotFound, "{} not found", name.str());
+  KR_CO_TRY(const auto found,
+            co_await metadata::find_manifest(metadata, name.repository, *digest, metadata::Intent::kChange));
+  if (!found.row) co_return fail(Code::kNotFound, "{} not found", name.str());
+  if (!found.row->provenance.is_cached())
+    co_return fail(Code::kInvalidArgument, "{} is not cached from an upstream, so it does not expire", name.str());
+  KR_CO_TRY(const auto pins, co_await list_pins(metadata));
+  if (pins.size() >= kPinsMax && !pins.contains(name.str()))
+    co_return fail(Code::kTooLarge, "the limit of {} pins is reached; unpin some, or push the image", kPinsMax);
+  // So that every node knows the layers once it hears of the pin. During an outage, PinKeeper catches up.
+  std::ignore = co_await metadata::parts_of(metadata, name.repository, *digest);
+  KR_CO_CHECK(co_await metadata.settings().put(kPins.of(name.str()), ""));
+  co_return Result<>();
+}
+
+net::Task<bool> unpin_image(metadata::Client& metadata, ImageName name) {
+  KR_CO_TRY(const auto pins, co_await list_pins(metadata, name.str()));
+  KR_CO_CHECK(co_await metadata.settings().erase(kPins.of(name.str())));
+  co_return pins.contains(name.str());
+}
+
+net::Task<std::set<std::string>> list_pins(metadata::Client& metadata, std::string prefix) {
+  std::set<std::string> names;
+  KR_CO_TRY(const auto rows, co_await metadata.settings().list(kPins.of(prefix)));
+  for (const auto& row : rows) names.insert(kPins.rest_of(row.name));
+  co_return names;
+}
+
+net::Task<std::set<Digest>> blobs_of_pin(metadata::Client& metadata, Repository repository, Digest root) {
+  KR_CO_TRY(std::vector<Digest> images, co_await metadata::referrers_of(metadata, repository, root));
+  KR_CO_TRY(const auto tags, co_await metadata::attached_tags(metadata, repository, root));
+  for (const auto& tag : tags) images.push_back(tag.row.digest);
+  images.push_back(root);
+  std::set<Digest> blobs;
+  for (const Digest& image : images) {
+    KR_CO_TRY(const auto parts, co_await metadata::known_parts_of(metadata, repository, image));
+    blobs.insert(parts.blobs.begin(), parts.blobs.end());
+    for (const auto& part : parts.manifests) blobs.insert(part.digest);
+    for (const Digest& digest : parts.absent) blobs.erase(digest);
+  }
+  co_return blobs;
+}
+
+net::Task<std::set<Digest>> pinned_blobs(metadata::Client& metadata) {
+  std::set<Digest> blobs;
+  KR_CO_TRY(const auto pins, co_await list_pins(metadata));
+  for (const std::string& pin : pins) {
+    KR_CO_TRY(const auto name, ImageName::parse(pin));
+    KR_CO_TRY(const auto digest, co_await resolve_image(metadata, name));
+    if (!digest) continue;
+    KR_CO_TRY(auto own, co_await blobs_of_pin(metadata, name.repository, *digest));
+    blobs.merge(own);
+  }
+  co_return blobs;
+}
+
+net::Task<> import_pinned(metadata::Client& metadata, Repository repository, Digest root) {
+  KR_CO_CHECK(co_await metadata::parts_of(metadata, repository, root));
+  KR_CO_CHECK(co_await metadata.options().importer->referrers(repository, root));
+  for (const char* suffix : {"", ".sig", ".att", ".sbom"}) {
+    KR_CO_TRY(const auto tag, TagName::parse("sha256-" + root.hex() + suffix));
+    KR_CO_TRY(const auto found, co_await metadata::find_tag(metadata, repository, tag, metadata::Intent::kChange));
+    if (found.row) KR_CO_CHECK(co_await metadata::parts_of(metadata, repository, found.row->digest));
+  }
+  KR_CO_CHECK(co_await metadata.propose(metadata::state::NoteReferrersCached{repository, root}));
+  co_return Result<>();
+}
+
+net::Task<> fetch_pinned(metadata::Client& metadata, Repository repository, Digest root) {
+  KR_CO_TRY(const auto wanted, co_await blobs_of_pin(metadata, repository, root));
+  Result<> missing;
+  for (const Digest& digest : wanted) {
+    KR_CO_TRY(const auto found, co_await metadata.get_blob(digest, false, metadata::Read::kLocal));
+    if (found.readable() && !metadata::is_lost(*found.row)) continue;
+    const auto fetched = co_await metadata.options().importer->blob(repository, digest);
+    if (!fetched && fetched.error().code != Code::kNotFound) co_return fetched;
+    if (!fetched) missing = fetched;
+  }
+  co_return missing;
+}
+
+}  // namespace kraken::tasks

@@ -1,0 +1,40 @@
+#pragma once
+// Cached images that neither expire nor lose their layers to eviction. Threads: any loop.
+
+#include <set>
+
+#include "src/node/metadata/client.h"
+
+namespace kraken::tasks {
+
+/// REPOSITORY:TAG or REPOSITORY@DIGEST.
+struct ImageName {
+  Repository repository;
+  std::optional<TagName> tag = {};
+  Digest digest = {};
+
+  static Result<ImageName> parse(std::string_view text);
+  std::string str() const { return repository.str() + (tag ? ":" + tag->str() : "@" + digest.str()); }
+};
+
+/// What the name points to in the catalog, without asking an upstream.
+net::Task<std::optional<Digest>> resolve_image(metadata::Client& metadata, ImageName name);
+
+/// A pinned tag keeps whichever image it points to. Imports the manifest if necessary.
+net::Task<> pin_image(metadata::Client& metadata, ImageName name);
+/// Whether it was pinned.
+net::Task<bool> unpin_image(metadata::Client& metadata, ImageName name);
+net::Task<std::set<std::string>> list_pins(metadata::Client& metadata, std::string prefix = {});
+/// The manifests and blobs of an image and its attachments, from the catalog alone.
+net::Task<std::set<Digest>> blobs_of_pin(metadata::Client& metadata, Repository repository, Digest root);
+/// The same for all pins.
+net::Task<std::set<Digest>> pinned_blobs(metadata::Client& metadata);
+
+// These two complete a pinned image. REQUIRES: the client has an importer.
+
+/// Imports the image's platforms and signatures, as far as its upstream has them.
+net::Task<> import_pinned(metadata::Client& metadata, Repository repository, Digest root);
+/// Fetches the blobs that the nodes lack. kNotFound, after all others, if the upstream lacks one too.
+net::Task<> fetch_pinned(metadata::Client& metadata, Repository repository, Digest root);
+
+}  // namespace kraken::tasks

@@ -1,0 +1,104 @@
+#include "src/node/upkeep/misplaced_tags.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "src/base/log.h"
+#include "src/node/upkeep/scan_pace.h"
+
+namespace kraken::tasks {
+
+net::Task<> MisplacedTags::run() {
+  constexpr Duration kCheckEvery = std::chrono::seconds(3);
+  constexpr Duration kRestMin = std::chrono::minutes(1);
+  constexpr Duration kRestMax = std::chrono::hours(6);
+  constexpr int kRestPerScan = 1000;
+  for (MonotonicTime due = system_clock().monotonic();;) {
+    KR_CO_CHECK(co_await net::sleep_for(kCheckEvery));
+    const MonotonicTime began = system_clock().monotonic();
+    if (began < due && !(co_await has_any_gone()).value_or(false)) continue;
+    auto scanned = co_await scan();
+    if (!scanned) {
+      if (scanned.error().code == Code::kCancelled) co_return std::unexpected(scanned.error());
+      log::debug("tasks.misplaced_tags_unknown", "error=\"{}\"", scanned.error().detail);
+      continue;
+    }
+    due = began + std::clamp<Duration>(kRestPerScan * (system_clock().monotonic() - began), kRestMin, kRestMax);
+    const std::scoped_lock lock(mutex_);
+    found_ = *std::move(scanned);
+  }
+}
+
+net::Task<MisplacedTags::Found> MisplacedTags::scan() const {
+  Found all;
+  std::string last;
+  for (const std::string& prefix : backends_.upstream_prefixes()) {
+    if (!last.empty() && prefix.starts_with(last)) continue;
+    KR_CO_CHECK(co_await scan_below(prefix, all));
+    last = prefix;
+  }
+  co_return all;
+}
+
+net::Task<> MisplacedTags::scan_below(std::string prefix, Found& found) const {
+  constexpr std::uint32_t kRepositoriesPerPage = 100;
+  for (std::string after = prefix;;) {
+    KR_CO_TRY(const auto page, co_await metadata_.list_repositories(after, kRepositoriesPerPage));
+    for (const Repository& repository : page.repositories) {
+      after = repository.str();
+      if (!after.starts_with(prefix)) co_return Result<>();
+      if (!backends_.check_writable(repository)) KR_CO_CHECK(co_await scan_repository(repository, found));
+    }
+    if (!page.more) co_return Result<>();
+  }
+}
+
+net::Task<> MisplacedTags::scan_repository(Repository repository, Found& found) const {
+  constexpr std::size_t kNamedMax = 20;
+  ScanPace pace;
+  for (std::string after;;) {
+    KR_CO_TRY(const auto page, co_await metadata_.list_tags(repository, after, metadata::state::kPageMax));
+    for (const auto& [tag, row] : page.tags) {
+      if (row.provenance.is_imported()) continue;
+      if (found.count++ < kNamedMax) found.first.push_back({repository, tag});
+    }
+    if (!page.more || page.tags.empty()) co_return Result<>();
+    after = page.tags.back().tag.str();
+    KR_CO_CHECK(co_await pace.rest());
+  }
+}
+
+net::Task<bool> MisplacedTags::are_in(Repository repository) const {
+  Found pushed;
+  KR_CO_CHECK(co_await scan_repository(std::move(repository), pushed));
+  co_return pushed.count > 0;
+}
+
+net::Task<bool> MisplacedTags::has_any_gone() const {
+  const Found named = found();
+  for (const QualifiedTag& name : named.first) {
+    KR_CO_TRY(const auto now, co_await metadata_.get_tag(name.repository, name.tag, metadata::Read::kLocal));
+    if (!now.row || now.row->provenance.is_imported()) co_return true;
+  }
+  co_return false;
+}
+
+MisplacedTags::Found MisplacedTags::found() const {
+  const std::scoped_lock lock(mutex_);
+  return found_;
+}
+
+std::string MisplacedTags::note() const {
+  const auto [first, count] = found();
+  if (count == 0) return {};
+  std::vector<std::string> names;
+  for (const QualifiedTag& name : first) names.push_back(name.str());
+  if (count > first.size()) names.push_back(fmt::format("and {} more", count - first.size()));
+  return fmt::format(
+      "These tags were pushed under the name of an upstream, and hide its tags: {}. Copy those that you need to "
+      "another repository, then remove each with `kraken cache drop REPOSITORY:TAG`",
+      fmt::join(names, ", "));
+}
+
+}  // namespace kraken::tasks

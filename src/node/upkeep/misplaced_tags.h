@@ -1,0 +1,43 @@
+#pragma once
+// Finds the tags that were pushed under a name that belongs to an upstream, for `kraken status`. Such pushes are
+// refused, but a tag may be older than its upstream, or come from a backup. Threads: any. References outlive `run`.
+
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "src/node/metadata/client.h"
+#include "storage/backend/backends.h"
+
+namespace kraken::tasks {
+
+class MisplacedTags {
+ public:
+  MisplacedTags(metadata::Client& metadata, const backend::Backends& backends)
+      : metadata_(metadata), backends_(backends) {}
+
+  /// Until cancelled. Scans for at most a thousandth of the time, and again when a tag that `note` names has gone.
+  net::Task<> run();
+  /// From memory. Empty if the last scan found none.
+  std::string note() const;
+  /// Whether the repository has such a tag now. REQUIRES: its name belongs to an upstream.
+  net::Task<bool> are_in(Repository repository) const;
+
+ private:
+  struct Found {
+    std::vector<QualifiedTag> first;
+    std::size_t count = 0;
+  };
+  net::Task<Found> scan() const;
+  net::Task<> scan_below(std::string prefix, Found& found) const;
+  net::Task<> scan_repository(Repository repository, Found& found) const;
+  net::Task<bool> has_any_gone() const;
+  Found found() const;
+
+  metadata::Client& metadata_;
+  const backend::Backends& backends_;
+  mutable std::mutex mutex_;
+  Found found_;  // guarded by mutex_
+};
+
+}  // namespace kraken::tasks

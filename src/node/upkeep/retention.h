@@ -1,0 +1,85 @@
+#pragma once
+// Deletes what the rules of the configuration let go (docs/guides/retention.md): first a plan of one shard, then
+// each step of it by an entry that looks again whether something needs what goes. The leader of a shard does it every
+// few hours; `kraken retention run` has any node do it at once.
+//
+// Threads: any loop. The client outlives it.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "src/node/metadata/client.h"
+#include "src/node/metadata/settings_follower.h"
+#include "src/node/upkeep/cache_expiry.h"
+#include "src/node/upkeep/retention_rules.h"
+#include "src/node/work/run.h"
+
+namespace kraken::tasks {
+
+/// A tag; or a manifest that nothing names, with the tags that hold its signatures.
+struct Going {
+  Repository repository;
+  std::optional<metadata::state::NamedTag> tag;
+  Digest manifest;
+  Duration age{};  // since its last push
+  std::vector<metadata::state::NamedTag> signatures = {};
+  std::optional<Duration> pulled = std::nullopt;  // the tag, so long ago, to a day; none: not as far as is known
+};
+
+struct RetentionPlan {
+  std::vector<Going> going;
+  bool more = false;  // than kGoingMax: they go with the next run
+  struct Held {
+    Repository repository;
+    std::size_t going = 0;
+    std::size_t tags = 0;
+  };
+  std::vector<Held> held;  // repositories of which most tags would go
+};
+
+class Retention {
+ public:
+  static constexpr std::size_t kGoingMax = 100'000;
+
+  /// The wait before a schedule applies a changed rule, which leaves time to review what it would delete.
+  static constexpr std::chrono::hours kReviewTime{24};
+
+  /// `cache` may be null. `settings` has the stored rules, and may be null too.
+  Retention(RetentionRules rules, metadata::Client& metadata, const CacheExpiry* cache = nullptr,
+            const metadata::SettingsFollower* settings = nullptr);
+  bool has_rules() const;
+
+  /// Why nothing goes; "": it does.
+  std::string why_off() const;
+  /// The same for `run_now` on all repositories, which also expires cached images.
+  std::string why_no_run() const;
+
+  /// Applies the rules and the cache's expiry to all shards, and emits a line for each tag and manifest. If the
+  /// job has a subject, it applies only the rules, to the repositories of that pattern.
+  net::Task<void> run_now(jobs::Run& run) const;
+  /// The same for one shard, but spares the repositories of `RetentionPlan::held`.
+  net::Task<void> run_scheduled(jobs::Run& run, metadata::ShardId shard) const;
+
+  /// What goes of a shard now. Nothing that becomes free by the plan itself: that is the next one's.
+  net::Task<RetentionPlan> plan(metadata::ShardId shard, Duration rules_age_min = {}) const;
+  /// Whether it went. What was pushed or named since the plan stays.
+  net::Task<bool> remove(const Going& going) const;
+
+ private:
+  net::Task<void> execute(jobs::Run& run, metadata::ShardId shard, bool is_scheduled) const;
+  /// By `rules_` alone.
+  net::Task<RetentionPlan> plan_own(metadata::ShardId shard) const;
+  net::Task<void> plan_untagged(metadata::ShardId shard, Now now, RetentionPlan& plan) const;
+  /// Signature tags whose image was deleted.
+  net::Task<void> plan_orphans(Repository repository, Now now, RetentionPlan& plan) const;
+  net::Task<void> plan_tags(Repository repository, Duration pulls_noted_for, Now now, RetentionPlan& plan) const;
+
+  const RetentionRules rules_;
+  metadata::Client& metadata_;
+  const CacheExpiry* const cache_;
+  const metadata::SettingsFollower* const settings_;
+};
+
+}  // namespace kraken::tasks

@@ -1,0 +1,186 @@
+#include "src/node/work/scheduler.h"
+
+#include <cstdlib>
+
+#include "src/base/backoff.h"
+#include "src/base/log.h"
+#include "src/net/deadline.h"
+#include "src/node/metadata/settings.h"
+
+namespace kraken::jobs {
+namespace {
+
+using namespace std::chrono_literals;
+using metadata::ShardId;
+
+constexpr Backoff kRetry{1min, 1h};
+constexpr Backoff kPoll{2s, 30s};
+constexpr std::int64_t kSkewMsMax = 3'600'000;  // a time further ahead came from a wrong clock
+
+std::int64_t leading_number(const std::string& text) { return std::strtoll(text.c_str(), nullptr, 10); }
+
+}  // namespace
+
+metadata::SettingName<std::string> Scheduler::Entry::row(std::string_view name) const {
+  return metadata::kJobSchedules.of(fmt::format("{}/{}/{}", schedule.kind, schedule.subject, name));
+}
+
+/// Runs keep to a fixed grid, so that the shards of a node are due together.
+std::int64_t Scheduler::Entry::due_ms(ShardId shard, std::int64_t now_ms) const {
+  const std::int64_t first = since_ms + schedule.first / 1ms, interval = schedule.interval / 1ms;
+  const auto last = last_ms.find(shard);
+  if (last == last_ms.end() || last->second < first || last->second > now_ms + kSkewMsMax) return first;
+  return first + ((last->second - first) / interval + 1) * interval;
+}
+
+void Scheduler::start() {
+  for (std::size_t i = 0; i < entries_.size(); ++i) scope_.spawn("jobs.schedule", keep_polling(i));
+  for (const ClusterSchedule& schedule : cluster_schedules_) scope_.spawn("jobs.schedule", keep_polling(schedule));
+}
+
+void Scheduler::leadership(ShardId shard, bool leads) {
+  const std::scoped_lock lock(mutex_);
+  if (leads) {
+    led_.try_emplace(shard, clock_.monotonic());
+  } else {
+    led_.erase(shard);
+  }
+}
+
+Scheduler::LedShards Scheduler::led() const {
+  const std::scoped_lock lock(mutex_);
+  return led_;
+}
+
+bool Scheduler::has_led(ShardId shard, MonotonicTime since) const {
+  const std::scoped_lock lock(mutex_);
+  const auto found = led_.find(shard);
+  return found != led_.end() && found->second <= since;
+}
+
+net::Task<> Scheduler::keep_polling(std::size_t index) {
+  for (Duration pause = kPoll.min;; pause = kPoll.next(pause)) {
+    KR_CO_CHECK(co_await net::sleep_for(pause));
+    const auto polled = co_await poll(index);
+    if (!polled) log::debug("jobs.not_scheduled", "error=\"{}\"", polled.error().detail);
+  }
+}
+
+net::Task<> Scheduler::keep_polling(ClusterSchedule schedule) {
+  const Record request{.kind = schedule.kind, .subject = schedule.subject, .by = "schedule"};
+  for (;;) {
+    KR_CO_CHECK(co_await net::sleep_for(5s));
+    const auto is_due = co_await schedule.is_due();
+    if (!is_due) log::debug("jobs.not_scheduled", "error=\"{}\"", is_due.error().detail);
+    if (is_due.value_or(false)) std::ignore = co_await runner_.run(request, schedule.job);  // or it stays due
+  }
+}
+
+net::Task<> Scheduler::forget_unused() {
+  KR_CO_TRY(const auto rows,
+            co_await metadata_.settings().list(metadata::kJobSchedules.prefix, metadata::Read::kLocal));
+  for (const auto& [name, text, revision] : rows) {
+    const bool is_used =
+        std::ranges::any_of(entries_, [&](const Entry& entry) { return name.starts_with(entry.row("")); });
+    if (!is_used && unix_ms(clock_) - leading_number(text) > std::chrono::days(30) / 1ms)
+      KR_CO_CHECK(co_await metadata_.settings().erase(name, revision));
+  }
+  co_return Result<>();
+}
+
+net::Task<> Scheduler::sync(Entry& entry) {
+  KR_CO_TRY(const auto found, co_await metadata_.settings().list(entry.row("")));
+  std::map<std::string, metadata::Setting> rows;
+  for (const metadata::Setting& row : found) rows.emplace(row.name, row);
+  for (std::uint32_t i = 0; i < metadata_.shards().count(); ++i) {
+    const ShardId shard = metadata_.shards().at(i);
+    const auto last = rows.find(entry.row(std::to_string(shard.value())));
+    if (last != rows.end()) entry.last_ms[shard] = leading_number(last->second.text);
+  }
+  // Once per process, or nodes whose settings differ would keep postponing each other.
+  if (entry.is_registered) co_return Result<>();
+  const auto& since = rows[entry.row("since")];
+  const std::int64_t stored_ms = leading_number(since.text);
+  const auto value = [&](std::int64_t ms) { return fmt::format("{} {}", ms, entry.schedule.settings); };
+  if (since.text == value(stored_ms) && stored_ms <= unix_ms(clock_) + kSkewMsMax) {
+    entry.since_ms = stored_ms;
+  } else {
+    KR_CO_TRY(const bool written,
+              co_await metadata_.settings().put(entry.row("since"), value(entry.since_ms), since.revision));
+    if (!written) co_return fail(Code::kConflict, "another node registered the schedule first");
+  }
+  entry.is_registered = true;
+  co_return Result<>();
+}
+
+std::vector<ShardId> Scheduler::due_shards(const Entry& entry) const {
+  std::vector<ShardId> due;
+  const std::int64_t now = unix_ms(clock_);
+  for (const auto& [shard, since] : led())
+    if (entry.due_ms(shard, now) <= now) due.push_back(shard);
+  return due;
+}
+
+net::Task<> Scheduler::poll(std::size_t index) {
+  Entry& entry = entries_.at(index);
+  const Schedule& schedule = entry.schedule;
+  const auto is_due = [&] {
+    return clock_.monotonic() >= entry.retry_at && !due_shards(entry).empty() && schedule.why_paused().empty();
+  };
+  if (!entry.is_registered || is_due()) KR_CO_CHECK(co_await sync(entry));
+  if (!is_due()) co_return Result<>();
+
+  const Record request{.kind = schedule.kind, .subject = schedule.subject, .by = "schedule"};
+  const Job job = std::bind_front(&Scheduler::run_due, this, std::ref(entry));
+  KR_CO_TRY(const Record ended, co_await runner_.run(request, job));
+  entry.failures = ended.state == State::kFail ? entry.failures + 1 : 0;
+  if (entry.failures > 0) entry.retry_at = clock_.monotonic() + kRetry.after(entry.failures);
+  if (ended.state == State::kCancelled)  // or it would start again at once
+    for (const ShardId shard : due_shards(entry)) KR_CO_CHECK(co_await mark_done(entry, shard));
+  co_return Result<>();
+}
+
+/// A shard that fails does not hold up the others.
+net::Task<> Scheduler::run_due(Entry& entry, Run& run) {
+  const std::vector<ShardId> shards = due_shards(entry);
+  run.record.phase = "shards";
+  run.record.total = shards.size();
+  Result<> result;
+  for (const ShardId shard : shards) {
+    KR_CO_CHECK(run.check());
+    if (!led().contains(shard) || !entry.schedule.why_paused().empty()) continue;
+    auto done = co_await entry.schedule.job(run, shard);
+    if (done) done = co_await mark_done(entry, shard);
+    if (done) ++run.record.done;
+    if (result) result = std::move(done);
+  }
+  co_return result;
+}
+
+net::Task<> Scheduler::mark_done(Entry& entry, ShardId shard) {
+  const std::int64_t now = entry.last_ms[shard] = unix_ms(clock_);
+  KR_CO_CHECK(co_await metadata_.settings().put(entry.row(std::to_string(shard.value())), std::to_string(now)));
+  co_return Result<>();
+}
+
+net::Task<std::vector<ScheduleStatus>> Scheduler::status() {
+  std::vector<ScheduleStatus> all;
+  Result<> synced;  // without a quorum, the times are those last read
+  for (Entry& entry : entries_) {
+    if (synced) synced = co_await net::with_deadline(2s, sync(entry));
+    const Schedule& schedule = entry.schedule;
+    ScheduleStatus one{schedule.kind, schedule.subject, schedule.interval / 1ms,
+                       INT64_MAX,     INT64_MAX,        schedule.why_paused()};
+    for (std::uint32_t i = 0; i < metadata_.shards().count(); ++i) {
+      const ShardId shard = metadata_.shards().at(i);
+      one.last_ms = std::min(one.last_ms, entry.last_ms[shard]);
+      one.next_ms = std::min(one.next_ms, entry.due_ms(shard, unix_ms(clock_)));
+    }
+    all.push_back(std::move(one));
+  }
+  for (const ClusterSchedule& schedule : cluster_schedules_)
+    if (auto one = schedule.status()) all.push_back(*std::move(one));
+  co_return all;
+}
+
+}  // namespace kraken::jobs

@@ -1,0 +1,88 @@
+#pragma once
+// Starts periodic jobs on the shards that this node leads. The start of each schedule and the last run on each shard
+// are replicated, so neither a restart nor a new leader delays or repeats a run.
+//
+// Threads: the runner's loop, except where noted. Lifetime: this and the runner stop before either is destroyed.
+
+#include <mutex>
+
+#include "src/node/metadata/setting_kinds.h"
+#include "src/node/work/runner.h"
+
+namespace kraken::jobs {
+
+struct Schedule {
+  std::string kind;
+  std::string subject = {};
+  Duration first = std::chrono::hours(6);  // after the cluster first sees these `settings`
+  Duration interval = std::chrono::hours(6);
+  std::string settings = {};
+  std::function<std::string()> why_paused = [] { return std::string(); };
+  ShardJob job;
+};
+
+/// For a job that runs once for the whole cluster, and whose owner stores when it last ran.
+struct ClusterSchedule {
+  std::string kind;
+  std::string subject;
+  std::function<net::Task<bool>()> is_due;  // on this node
+  Job job;
+  std::function<std::optional<ScheduleStatus>()> status;  // none: it is not configured
+};
+
+class Scheduler {
+ public:
+  /// Each with the time since which this node leads it.
+  using LedShards = std::map<metadata::ShardId, MonotonicTime>;
+
+  Scheduler(Runner& runner, metadata::Client& metadata, const Clock& clock = system_clock())
+      : runner_(runner), metadata_(metadata), clock_(clock), scope_(runner.executor()) {}
+
+  /// REQUIRES: before start().
+  void add(Schedule schedule) { entries_.push_back({std::move(schedule), unix_ms(clock_)}); }
+  void add_for_cluster(ClusterSchedule schedule) { cluster_schedules_.push_back(std::move(schedule)); }
+  // From any thread; stop() not from a loop.
+  void start();
+  void stop() { scope_.stop_and_wait(); }
+  void leadership(metadata::ShardId shard, bool leads);
+  LedShards led() const;
+  bool has_led(metadata::ShardId shard, MonotonicTime since) const;
+
+  /// Runs the schedule with this index if it is due. start() repeats it.
+  net::Task<> poll(std::size_t index);
+  net::Task<std::vector<ScheduleStatus>> status();
+  /// Erases the rows of schedules that have not been configured for a month, such as those of a removed remote.
+  net::Task<> forget_unused();
+
+ private:
+  struct Entry {
+    Schedule schedule;
+    std::int64_t since_ms = 0;
+    bool is_registered = false;
+    std::map<metadata::ShardId, std::int64_t> last_ms = {};
+    std::uint32_t failures = 0;
+    MonotonicTime retry_at{};
+
+    metadata::SettingName<std::string> row(std::string_view name) const;
+    std::int64_t due_ms(metadata::ShardId shard, std::int64_t now_ms) const;
+  };
+
+  net::Task<> keep_polling(std::size_t index);
+  net::Task<> keep_polling(ClusterSchedule schedule);
+  /// Reads the replicated times, and registers the schedule if it is new or has changed.
+  net::Task<> sync(Entry& entry);
+  std::vector<metadata::ShardId> due_shards(const Entry& entry) const;
+  net::Task<> run_due(Entry& entry, Run& run);
+  net::Task<> mark_done(Entry& entry, metadata::ShardId shard);
+
+  Runner& runner_;
+  metadata::Client& metadata_;
+  const Clock& clock_;
+  std::vector<Entry> entries_;
+  std::vector<ClusterSchedule> cluster_schedules_;
+  mutable std::mutex mutex_;  // guards led_
+  LedShards led_;
+  net::Scope scope_;  // last
+};
+
+}  // namespace kraken::jobs

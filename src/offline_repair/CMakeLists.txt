@@ -1,3 +1,0 @@
-kraken_library(kraken_src_offline_repair
-  SOURCES blob_directory.cc records.cc repair.cc
-  DEPS kraken_consensus_group kraken_src_metadata kraken_src_ring kraken_storage_blob kraken_storage_kv_rocksdb)

@@ -1,0 +1,60 @@
+#include "src/registry/hub/listing.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "src/registry/hub/names.h"
+
+namespace kraken::hub {
+
+Result<std::string> format_listing(std::vector<artifact::File> files) {
+  std::ranges::sort(files, {}, &artifact::File::path);
+  std::string text;
+  for (const artifact::File& file : files)
+    text += fmt::format("{} {} {}\n", file.git_hash.empty() ? file.digest.hex() : file.git_hash, file.bytes, file.path);
+  if (files.size() > kListedFilesMax || text.size() > kListingBytesMax)
+    return fail(Code::kTooLarge, "too many files: a revision has at most {}, and their list at most 64 MiB",
+                kListedFilesMax);
+  return text;
+}
+
+Result<std::vector<artifact::File>> parse_listing(std::string_view text) {
+  const auto take = [&text](char separator) {
+    const std::string_view field = text.substr(0, text.find(separator));
+    text.remove_prefix(std::min(field.size() + 1, text.size()));
+    return field;
+  };
+  std::vector<artifact::File> files;
+  while (!text.empty()) {
+    const std::string_view hash = take(' ');
+    const std::string_view size = take(' ');
+    artifact::File file{std::string(take('\n'))};
+    KR_CHECK(artifact::check_path(file.path));
+    if (std::from_chars(size.begin(), size.end(), file.bytes).ec != std::errc() ||
+        (!files.empty() && files.back().path >= file.path))
+      return fail(Code::kInvalidArgument, "line {} of the list of files is invalid", files.size() + 1);
+    if (is_commit(hash)) {
+      file.git_hash = hash;
+    } else {
+      KR_TRY(file.digest, Digest::from_hex(hash));
+    }
+    files.push_back(std::move(file));
+  }
+  return files;
+}
+
+net::Task<FilesPtr> Listings::expand(artifact::Files manifest, Read read) {
+  const std::string key = manifest.files.at(0).digest.hex() + manifest.revision + manifest.hub_id;
+  return loads_.run(key, load(key, std::move(manifest), std::move(read)));
+}
+
+net::Task<FilesPtr> Listings::load(std::string key, artifact::Files manifest, Read read) {
+  if (auto known = recent_.find(key, system_clock().wall())) co_return *std::move(known);
+  KR_CO_TRY(const std::string text, co_await read(manifest.files.front().digest));
+  KR_CO_TRY(manifest.files, co_await pool_.run([&text] { return parse_listing(text); }));
+  auto files = std::make_shared<const artifact::Files>(std::move(manifest));
+  recent_.add(std::move(key), files, WallTime::max(), system_clock().wall());
+  co_return files;
+}
+
+}  // namespace kraken::hub

@@ -1,0 +1,67 @@
+#pragma once
+// Finds the manifest that a request's revision stands for. Threads: any loop.
+
+#include <atomic>
+
+#include "src/base/ttl_cache.h"
+#include "src/registry/content/store.h"
+#include "src/registry/hub/imports.h"
+#include "src/registry/hub/listing.h"
+#include "src/registry/hub/responses.h"
+
+namespace kraken::hub {
+
+class Revisions {
+ public:
+  struct Found {
+    ImportState state = ImportState::kReady;
+    std::shared_ptr<const Revision> revision = nullptr;  // if it is kReady
+    std::optional<content::Staleness> stale = {};
+    bool is_mirrored = false;
+  };
+
+  /// The references outlive it.
+  Revisions(const content::Store& store, Imports& imports, net::FilePool& pool)
+      : store_(store), imports_(imports), listings_(pool) {}
+
+  /// Waits for a running import. A download is many requests, and a lookup at an upstream may wait for a second. So
+  /// requests for files share the lookup of the last second, until one is repeated, which begins another download.
+  /// `file_request` tells them apart, and is empty for other requests.
+  net::Task<Found> find(const content::Permit& permit, Request request, std::string file_request);
+  /// The revision that has just this file of a listing.
+  net::Task<Found> find_file(const content::Permit& permit, Request request, const Revision& listing,
+                             const artifact::File& file);
+
+ private:
+  struct Polled {
+    std::string reference;  // as in Import
+    WallTime at;
+  };
+
+  struct Lookup {
+    Found found;
+    std::uint64_t serial = 0;
+  };
+
+  /// Whether the request has not shared this lookup before. From now on it has.
+  bool begins_sharing(const Lookup& lookup, const std::string& file_request);
+  net::Task<Found> find_tag(const content::Permit& permit, Request request, TagName tag);
+  net::Task<Import> await_import(ImportRequest request);
+  net::Task<Found> read_polled(const content::Permit& permit, Request request, TagName tag, std::string reference);
+  /// `may_abbreviate`: the nodes can find a manifest by its first 40 digits.
+  net::Task<Found> read(const content::Permit& permit, Request request, content::Reference reference,
+                        bool may_abbreviate);
+  void remember(const QualifiedTag& name, std::string reference);
+
+  const content::Store& store_;
+  Imports& imports_;
+  Listings listings_;
+  // Clients make two requests for each file. These keep them from reaching a node.
+  TtlCache<std::shared_ptr<const Revision>> by_commit_{32};
+  TtlCache<Polled> polled_{10'000};
+  TtlCache<Lookup> by_branch_{32};
+  TtlCache<bool> sharing_{10'000};  // by a lookup's serial and a request
+  std::atomic<std::uint64_t> lookups_{0};
+};
+
+}  // namespace kraken::hub

@@ -1,0 +1,70 @@
+#pragma once
+// OCI's error bodies (distribution-spec "Error Codes") and the small things every answer of the registry has.
+
+#include <nlohmann/json_fwd.hpp>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "http/exchange.h"
+#include "http/headers.h"
+#include "src/base/error.h"
+#include "src/registry/content/store.h"
+
+namespace kraken::registry {
+
+/// What kNotFound and kInvalidArgument are called where an error happened.
+struct ErrorNames {
+  std::string_view not_found = "UNKNOWN";
+  std::string_view invalid = "UNSUPPORTED";
+};
+inline constexpr ErrorNames kBlobErrors{"BLOB_UNKNOWN", "DIGEST_INVALID"};
+inline constexpr ErrorNames kUploadErrors{"BLOB_UPLOAD_UNKNOWN", "BLOB_UPLOAD_INVALID"};
+inline constexpr ErrorNames kManifestErrors{"MANIFEST_UNKNOWN", "MANIFEST_INVALID"};
+inline constexpr ErrorNames kNameErrors{"NAME_UNKNOWN", "NAME_INVALID"};
+
+/// {"errors":[{"code":..,"message":..,"detail":..}]} and a newline.
+http::Answer refuse(int status, std::string_view code, std::string message, const nlohmann::json& detail);
+http::Answer refuse(int status, std::string_view code, std::string message);
+/// The same for an error of what stands behind the interfaces; Retry-After where trying again may help.
+http::Answer answer_of(const Error& error, ErrorNames names);
+
+/// For a server's ErrorWriter, on the registry's routes.
+http::Answer error_answer(const http::Operation& operation, const Error& error);
+bool is_registry_path(std::string_view path);
+
+/// Docker-Distribution-Api-Version, as stock spells it.
+http::Headers base_headers();
+
+net::Task<> send(http::Exchange& exchange, http::Answer answer);
+
+/// What a reader of tags wants while no quorum answers: the header's values are those of `agent.tags` and `node.tags`.
+inline constexpr std::string_view kTagsHeader = "Kraken-Tags";
+inline constexpr std::string_view kTagsStrict = "strict";
+inline constexpr std::string_view kTagsWithoutQuorum = "stale_without_quorum";
+
+/// Asks a build-index to enclose the manifest, after the tag's digest and a newline. The value is the digest of the one that the asker
+/// has, or "none". The answer may be the digest alone all the same.
+inline constexpr std::string_view kKnownManifestHeader = "Kraken-Known-Manifest";
+inline constexpr std::size_t kEnclosedBytesMax = 32u << 10;
+
+/// Tells agents of a tag whose manifest was pushed by a SHA-512.
+inline constexpr std::string_view kPushedAsHeader = "Kraken-Pushed-As";
+
+/// With a build-index's answer about a tag: its TagTraits, if it has any.
+inline constexpr std::string_view kTagTraitsHeader = "Kraken-Tag-Traits";
+
+/// What a client prints of an answer that is good (RFC 7234 §5.5.7).
+std::string warning_of(std::string_view text);
+
+/// `Kraken-Stale: age=12.345, index=678` (RFC 8941; age in seconds, or unknown), `Age` where it is known (RFC 9111), and a
+/// Warning (RFC 7234 §5.5.1), so that nobody takes the answer, least of all a 404, for the cluster's.
+void add_stale_headers(http::Headers& headers, const content::Staleness& stale);
+/// `all` becomes as old as the older of the two; none is not old at all.
+void add_staleness(std::optional<content::Staleness>& all, const std::optional<content::Staleness>& part);
+/// From another node's answer; nothing if it has no such header or a malformed one.
+std::optional<content::Staleness> stale_headers(const http::Headers& headers);
+/// Whether `stale=true` was asked for. kInvalidArgument: neither true nor false.
+Result<bool> stale_asked(const http::RequestHead& request);
+
+}  // namespace kraken::registry

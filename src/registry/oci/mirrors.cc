@@ -1,0 +1,22 @@
+// Pulls that name an upstream registry (docs/guides/pull-through-cache.md).
+
+#include "http/url.h"
+#include "src/registry/oci/handlers.h"
+
+namespace kraken::registry {
+
+net::Task<> Handlers::get_mirror(http::Exchange& exchange) {
+  KR_CO_TRY(Repository repository, Repository::parse(exchange.param(0)));
+  const auto local =
+      co_await interfaces_.mirrors->find(exchange.request().query("ns").value_or(""), std::move(repository));
+  if (!local) co_return co_await send(exchange, answer_of(local.error(), kManifestErrors));
+  co_return co_await exchange.reply(*local ? 200 : 204, base_headers(), local->value_or(Repository()).str());
+}
+
+std::string link_as_asked(const http::RequestHead& request, std::string link) {
+  if (request.mirror == http::Operation::Mirror::kNone) return link;
+  if (!request.registry.empty()) link.insert(link.find('>'), "&ns=" + http::query_escape(request.registry));
+  return "<" + request.path + link.substr(link.find('?'));
+}
+
+}  // namespace kraken::registry

@@ -1,3 +1,0 @@
-kraken_unit_test(unit_src_backup
-  SOURCES export_test.cc pins_test.cc
-  DEPS kraken_src_backup)

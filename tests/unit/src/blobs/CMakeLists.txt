@@ -1,1 +1,0 @@
-kraken_unit_test(unit_src_blobs THREADS SOURCES describer_test.cc disk_test.cc eviction_queue_test.cc evictor_test.cc forward_test.cc ingest_test.cc leave_test.cc plan_test.cc proof_test.cc reader_test.cc service_test.cc spans_test.cc upstream_tags_test.cc DEPS kraken_src_blobs kraken_src_metadata kraken_storage_kv)

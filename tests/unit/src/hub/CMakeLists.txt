@@ -1,3 +1,0 @@
-kraken_unit_test(unit_src_hub
-  SOURCES mapping_test.cc unverified_ranges_test.cc
-  DEPS kraken_src_hub)

@@ -1,0 +1,84 @@
+#include "src/node/access/directory.h"
+
+#include <gmock/gmock.h>
+
+#include "src/net/loop.h"
+#include "tests/unit/src/node/metadata/meddling_port.h"
+
+namespace kraken::access {
+namespace {
+
+using ::testing::ElementsAre;
+
+const std::string kHash = "$2b$04$" + std::string(53, 'a');
+
+TEST(Directory, ReadsWhatItNamed) {
+  const std::string rule = Directory::rule({{"team-a/**"}, {"group:team-a"}, {"pull", "push"}}).value();
+  const Directory found = Directory::of({{Directory::user("alice").value(), kHash},
+                                         {Directory::member("team-a", "user:alice").value(), ""},
+                                         {Directory::member("team-b", "user:alice").value(), ""},
+                                         {rule, Directory::text_of({"pull", "push"})}});
+  EXPECT_EQ(found.users().hash_of("alice"), kHash);
+  EXPECT_THAT(found.groups().at("user:alice"), ElementsAre("group:team-a", "group:team-b"));
+  EXPECT_THAT(found.rules(), ElementsAre(config::AccessRule{{"team-a/**"}, {"group:team-a"}, {"pull", "push"}}));
+  EXPECT_FALSE(found.has_only_rules());
+  EXPECT_NE(found.state(), Directory::of({}).state());
+}
+
+TEST(Directory, LeavesOutWhatItCannotRead) {
+  const Directory found = Directory::of({{"access/user/alice", "geheim"},
+                                         {"access/user/bob", kHash},
+                                         {"access/group/users user:bob", ""},
+                                         {"access/rule/user:bob **", "fly"},
+                                         {"access/rule/user:bob", "pull"},
+                                         {"access/later/x", "1"},
+                                         {"access/only-rules", ""}});
+  EXPECT_THAT(found.users().names(), ElementsAre("bob"));
+  EXPECT_TRUE(found.groups().empty());
+  EXPECT_TRUE(found.rules().empty());
+  EXPECT_TRUE(found.has_only_rules());
+}
+
+class StoreFirstRules : public ::testing::Test {
+ protected:
+  template <class T>
+  T wait(net::Task<T> task) {
+    return net::block_on(loop_.executor(), std::move(task)).value();
+  }
+  bool store() { return net::block_on(loop_.executor(), store_first_rules(settings_, {rule_})).has_value(); }
+  Directory stored() { return Directory::of(wait(settings_.list(metadata::kRightsPrefix))); }
+
+  const config::AccessRule rule_{{"**"}, {"group:users"}, {"push", "overwrite"}};
+  metadata::test::MeddlingPort port_;
+  metadata::Client client_{port_, {}, {}};
+  const metadata::Settings settings_{client_};
+  net::Loop loop_;
+};
+
+TEST_F(StoreFirstRules, StoresThemOnlyOnce) {
+  ASSERT_TRUE(store());
+  EXPECT_THAT(stored().rules(), ElementsAre(rule_));
+  ASSERT_TRUE(wait(settings_.erase(Directory::rule(rule_).value())));
+  ASSERT_TRUE(store());
+  EXPECT_TRUE(stored().rules().empty());
+}
+
+TEST_F(StoreFirstRules, ASlowNodeDoesNotUndoARevocation) {
+  port_.meddle(metadata::kOnlyRules.of(), "");  // another node has finished, and the rule is gone already
+  ASSERT_TRUE(store());
+  EXPECT_TRUE(stored().rules().empty());
+}
+
+TEST(Directory, NamesNothingThatIsNone) {
+  EXPECT_FALSE(Directory::user("a b"));
+  EXPECT_FALSE(Directory::user("a:b"));
+  EXPECT_FALSE(Directory::member("agents", "user:alice")) << "every agent is in it already";
+  EXPECT_FALSE(Directory::member("a b", "user:alice"));
+  EXPECT_FALSE(Directory::member("team-a", "alice"));
+  EXPECT_FALSE(Directory::member("team-a", "user:a b"));
+  EXPECT_FALSE(Directory::rule({{"team-a/**"}, {"alice"}, {"pull"}}));
+  EXPECT_FALSE(Directory::rule({{"team-a/**"}, {"user:alice"}, {}}));
+}
+
+}  // namespace
+}  // namespace kraken::access

@@ -1,0 +1,4 @@
+kraken_unit_test(unit_src_node_migrations THREADS
+  SOURCES complete_index_test.cc pattern_admin_test.cc replay_test.cc walk_test.cc
+  DEPS kraken_src_node_migrations kraken_storage_kv_memory kraken_storage_kv_rocksdb)
+set_tests_properties(unit_src_node_migrations PROPERTIES WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

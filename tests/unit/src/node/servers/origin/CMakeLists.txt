@@ -1,0 +1,3 @@
+kraken_unit_test(unit_src_node_servers_origin SOURCES routes_test.cc DEPS kraken_src_node_servers kraken_src_node_blobs kraken_src_node_metadata
+  nlohmann_json::nlohmann_json)
+target_compile_definitions(unit_src_node_servers_origin PRIVATE KR_GOLDEN_FOLDER="${CMAKE_SOURCE_DIR}/tests/support/golden")

@@ -1,0 +1,1 @@
+kraken_unit_test(unit_src_node_teams THREADS SOURCES pull_secrets_test.cc quota_rule_test.cc quotas_test.cc robots_test.cc DEPS kraken_src_node_teams)

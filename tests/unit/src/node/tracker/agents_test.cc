@@ -1,0 +1,70 @@
+// Which agents run, by what they say of themselves.
+
+#include "src/node/tracker/agents.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "tests/unit/clocks.h"
+
+namespace kraken::tracker {
+namespace {
+
+using testing::ElementsAre;
+
+std::vector<std::string> names(const Agents& agents) {
+  std::vector<std::string> out;
+  for (const Agents::Agent& agent : agents.list())
+    out.push_back(agent.name + " " + agent.address + " " + agent.problem);
+  return out;
+}
+
+TEST(Agents, AreListedByNameUntilTheyLeave) {
+  Agents agents;
+  ASSERT_TRUE(agents.hear(R"({"name": "vm-2", "address": "10.0.0.2"})"));
+  ASSERT_TRUE(agents.hear(R"({"name": "vm-1", "address": "10.0.0.1", "problem": "no node answers"})"));
+  ASSERT_TRUE(agents.hear(R"({"name": "vm-1", "address": "10.0.0.9"})"));
+  EXPECT_THAT(names(agents), ElementsAre("vm-1 10.0.0.1 no node answers", "vm-1 10.0.0.9 ", "vm-2 10.0.0.2 "));
+  ASSERT_TRUE(agents.hear(R"({"name": "vm-1", "address": "10.0.0.1"})"));
+  ASSERT_TRUE(agents.hear(R"({"name": "vm-2", "address": "10.0.0.2", "leaves": true})"));
+  EXPECT_THAT(names(agents), ElementsAre("vm-1 10.0.0.1 ", "vm-1 10.0.0.9 "));
+}
+
+TEST(Agents, AreForgottenWhenTheySayNothingMore) {
+  kraken::test::SteppedClock clock;
+  Agents agents(clock);
+  ASSERT_TRUE(agents.hear(R"({"name": "a", "address": "x"})"));
+  clock.advance(Agents::kForgotten);
+  ASSERT_TRUE(agents.hear(R"({"name": "b", "address": "x"})"));
+  EXPECT_THAT(names(agents), ElementsAre("a x ", "b x "));
+  clock.advance(std::chrono::seconds(1));
+  EXPECT_THAT(names(agents), ElementsAre("b x "));
+}
+
+// What comes from outside ends up in terminals.
+TEST(Agents, TakeOnlyWhatIsText) {
+  Agents agents;
+  for (const char* bad :
+       {"", "[]", "{", R"({"name": "a"})", R"({"name": "", "address": "x"})", R"({"name": 1, "address": "x"})",
+        R"({"name": "\u001b[2J", "address": "x"})", R"({"name": "a\n", "address": "x"})"})
+    EXPECT_EQ(Code::kInvalidArgument, agents.hear(bad).error().code) << bad;
+  EXPECT_FALSE(agents.hear(R"({"address": "x", "name": ")" + std::string(Agents::kNameBytes + 1, 'a') + R"("})"));
+  ASSERT_TRUE(agents.hear(R"({"name": "a", "address": "x", "problem": "one\n\u001b]two\u00e9"})"));
+  EXPECT_THAT(names(agents), ElementsAre("a x one  ]two  "));
+}
+
+TEST(Agents, AreBounded) {
+  kraken::test::SteppedClock clock;
+  Agents agents(clock);
+  const auto hear = [&](std::size_t number) {
+    return agents.hear(R"({"address": "x", "name": ")" + std::to_string(number) + R"("})");
+  };
+  for (std::size_t i = 0; i < Agents::kMost; ++i) ASSERT_TRUE(hear(i));
+  EXPECT_EQ(Code::kOverloaded, hear(Agents::kMost).error().code);
+  EXPECT_TRUE(hear(0)) << "one that is listed stays";
+  clock.advance(Agents::kForgotten + std::chrono::seconds(1));
+  EXPECT_TRUE(hear(Agents::kMost)) << "those that are gone make room";
+}
+
+}  // namespace
+}  // namespace kraken::tracker

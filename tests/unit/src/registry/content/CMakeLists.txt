@@ -1,0 +1,1 @@
+kraken_unit_test(unit_src_registry_content DEFAULT SOURCES failover_test.cc store_test.cc DEPS kraken_src_registry)

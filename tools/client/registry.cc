@@ -1,0 +1,114 @@
+#include "tools/client/registry.h"
+
+#include "src/core/manifest.h"
+#include "storage/backend/tls_clients.h"
+
+namespace kraken::client {
+
+Result<std::unique_ptr<Registry>> Registry::connect(const Target& target, Repository repository,
+                                                    const Credentials& credentials, Duration timeout) {
+  std::unique_ptr<Registry> registry(new Registry(std::move(repository), timeout));
+  KR_TRY(const auto clients, backend::tls_clients({}, {}));
+  registry->public_tls_ = clients.elsewhere;
+  if (credentials.login_tls) {
+    const auto greeted = registry->run(registry->greet(target, credentials.login_tls, credentials.login));
+    if (greeted) return registry;
+    // kDenied: not a node. It may be an agent on the same host.
+    const bool has_other_way = greeted.error().code == Code::kDenied
+                                   ? credentials.servers == net::Servers::kNamedOrAgents
+                                   : credentials.is_login_local && target.may_fall_back();
+    if (!has_other_way) return std::unexpected(target.explain(greeted.error()));
+  }
+  const auto login = credentials.is_login_local ? credentials.login : backend::RegistryCredentials::Value();
+  auto greeted = registry->run(registry->greet(target, credentials.tls, login));
+  if (!greeted && greeted.error().code != Code::kDenied && credentials.tls && target.may_fall_back())
+    greeted = registry->run(registry->greet(target, nullptr, login));
+  if (!greeted) return std::unexpected(target.explain(greeted.error()));
+  return registry;
+}
+
+net::Task<> Registry::greet(Target target, std::shared_ptr<const net::TlsClient> tls,
+                            backend::RegistryCredentials::Value login) {
+  client_.emplace(http_, pool_,
+                  backend::RegistryClient::Options{.address = {tls ? "https" : "http", target.host, target.port, "/"},
+                                                   .tls = tls,
+                                                   .credentials = {.fixed = std::move(login)},
+                                                   .elsewhere = {.tls = public_tls_}});
+  KR_CO_CHECK(co_await client_->greet());
+  co_return Result<>();
+}
+
+std::string Registry::name() const {
+  const http::Url& address = client_->options().address;
+  return fmt::format("{}:{}/{}", address.host, address.port, repository_.str());
+}
+
+http::ClientRequest Registry::request(http::Method method, const std::string& path) const {
+  http::ClientRequest out;
+  out.method = method;
+  out.target = path.starts_with('/') ? path : fmt::format("/v2/{}/{}", repository_.str(), path);
+  // Behind a proxy, a registry may not know the address that its clients use.
+  if (const auto url = http::parse_url(path)) out.target = url->target;
+  out.timeout = timeout_;
+  // Nodes take the password itself, which saves a token for each scope.
+  if (const auto& login = client_->options().credentials.fixed; !login.empty())
+    out.headers.set("Authorization", login.basic());
+  return out;
+}
+
+net::Task<http::ClientResponse> Registry::send(http::ClientRequest request, std::string what) {
+  auto response = co_await client_->send(std::move(request), repository_.str());
+  if (!response) co_return std::unexpected(response.error().within(what));
+  if (response->status / 100 == 2) co_return response;
+  const auto body = co_await response->read_all(kManifestBytesMax);
+  co_return std::unexpected(error_of(response->status, body.value_or(""), what));
+}
+
+net::Task<std::string> Registry::call(http::ClientRequest request, std::string what) {
+  KR_CO_TRY(auto response, co_await send(std::move(request), std::move(what)));
+  co_return co_await response.read_all(kManifestBytesMax);
+}
+
+net::Task<std::string> Registry::start_upload() {
+  KR_CO_TRY(auto begun, co_await send(request(http::Method::kPost, "blobs/uploads/"), "start of an upload"));
+  KR_CO_CHECK(co_await begun.read_all(kManifestBytesMax));
+  const std::string location(begun.headers.first("Location"));
+  if (location.empty()) co_return fail(Code::kProtocol, "the registry started an upload without a Location header");
+  co_return location;
+}
+
+http::ClientRequest Registry::finish_upload(const std::string& location, const Digest& digest) const {
+  http::ClientRequest put = request(http::Method::kPut, location);
+  put.target += (put.target.contains('?') ? "&digest=" : "?digest=") + http::query_escape(digest.str());
+  put.headers.set("Content-Type", "application/octet-stream");
+  return put;
+}
+
+net::Task<> Registry::put_blob(std::string content) {
+  const Digest digest = Digest::of(content);
+  KR_CO_TRY(const std::string location, co_await start_upload());
+  http::ClientRequest put = finish_upload(location, digest);
+  put.body = std::move(content);
+  KR_CO_CHECK(co_await call(std::move(put), "blob " + digest.str()));
+  co_return Result<>();
+}
+
+net::Task<std::string> Registry::get_manifest(std::string reference) {
+  http::ClientRequest get = request(http::Method::kGet, "manifests/" + reference);
+  get.headers.set("Accept", backend::accepting_manifests().get("Accept").value());
+  KR_CO_TRY(std::string body, co_await call(std::move(get), repository_.str() + ":" + reference));
+  if (const std::string digest = Digest::of(body).str(); reference.starts_with("sha256:") && digest != reference)
+    co_return fail(Code::kDigestMismatch, "manifest digest mismatch: got {}, expected {}", digest, reference);
+  co_return body;
+}
+
+net::Task<> Registry::put_manifest(std::string reference, std::string media_type, std::string body) {
+  const std::string what = "manifest " + Digest::of(body).str();
+  http::ClientRequest put = request(http::Method::kPut, "manifests/" + reference);
+  put.headers.set("Content-Type", std::move(media_type));
+  put.body = std::move(body);
+  KR_CO_CHECK(co_await call(std::move(put), what));
+  co_return Result<>();
+}
+
+}  // namespace kraken::client

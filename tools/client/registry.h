@@ -1,0 +1,69 @@
+#pragma once
+// One repository of a registry, for the CLI. backend::RegistryClient handles challenges, redirects and retries.
+// Threads: tasks run on its own loop, through `run`.
+
+#include "src/core/digest.h"
+#include "src/core/names.h"
+#include "src/net/loop.h"
+#include "src/net/tls.h"
+#include "storage/backend/registry/registry_client.h"
+#include "tools/client/target.h"
+
+namespace kraken::client {
+
+struct Credentials {
+  net::Servers servers = net::Servers::kNamed;
+  std::shared_ptr<const net::TlsClient> tls = nullptr;  // null: plain HTTP
+  // A saved login, which is tried first, and sent only over its own TLS settings.
+  std::shared_ptr<const net::TlsClient> login_tls = nullptr;
+  backend::RegistryCredentials::Value login = {};
+  bool is_login_local = false;  // it was saved for this very port on loopback, so any connection may carry it
+};
+
+class Registry {
+ public:
+  /// Finds out which of the credentials the server's TLS allows. Blocks.
+  static Result<std::unique_ptr<Registry>> connect(const Target& target, Repository repository,
+                                                   const Credentials& credentials, Duration timeout);
+
+  template <class T>
+  Result<T> run(net::Task<T> task) {
+    return net::block_on(loop_.executor(), std::move(task));
+  }
+  net::FilePool& pool() { return pool_; }
+  const Repository& repository() const { return repository_; }
+  /// HOST:PORT/REPOSITORY.
+  std::string name() const;
+
+  /// `path` follows /v2/REPOSITORY/, unless it is an upload's Location.
+  http::ClientRequest request(http::Method method, const std::string& path) const;
+  /// A 2xx response. Any other is an error about `what`.
+  net::Task<http::ClientResponse> send(http::ClientRequest request, std::string what);
+  /// The same, for a short body.
+  net::Task<std::string> call(http::ClientRequest request, std::string what);
+
+  /// Returns the session's Location.
+  net::Task<std::string> start_upload();
+  /// The PUT that ends a session, without its body.
+  http::ClientRequest finish_upload(const std::string& location, const Digest& digest) const;
+  net::Task<> put_blob(std::string content);
+
+  /// Verified, if the reference is a digest.
+  net::Task<std::string> get_manifest(std::string reference);
+  net::Task<> put_manifest(std::string reference, std::string media_type, std::string body);
+
+ private:
+  Registry(Repository repository, Duration timeout) : repository_(std::move(repository)), timeout_(timeout) {}
+  net::Task<> greet(Target target, std::shared_ptr<const net::TlsClient> tls,
+                    backend::RegistryCredentials::Value login);
+
+  const Repository repository_;
+  const Duration timeout_;                            // until a response begins
+  std::shared_ptr<const net::TlsClient> public_tls_;  // for the token servers and stores that a registry names
+  net::Loop loop_{"registry"};
+  net::FilePool pool_{8, 64};
+  http::Client http_{pool_};
+  std::optional<backend::RegistryClient> client_;
+};
+
+}  // namespace kraken::client
