@@ -40,14 +40,15 @@ class Blob:
 
 
 class Site(Production):
-    def __init__(self, kraken: str, **options):
+    def __init__(self, kraken: str, cache_bytes: int = CACHE_BYTES, **options):
+        self.cache_bytes = cache_bytes
         super().__init__(kraken, agents=len(READS), bucket_link={"rate": 15 * MB}, **options)
         self.blobs = [Blob(origin, size) for origin in ORIGINS for size in SIZES]
         self.pool = ThreadPoolExecutor(64)
         self.cleanup.callback(self.pool.shutdown, wait=False)
 
     def complete(self, process, text):
-        return super().complete(process, text).replace('store: {', f'store: {{"size": "{CACHE_BYTES}B", ')
+        return super().complete(process, text).replace('store: {', f'store: {{"size": "{self.cache_bytes}B", ')
 
     def of(self, origin: str) -> list[Blob]:
         return [blob for blob in self.blobs if blob.origin == origin]
@@ -194,7 +195,8 @@ def test_a_pause_of_the_node_that_receives_a_push_breaks_no_response(kraken):
 
 
 def test_a_blob_stays_readable_while_the_commit_of_its_push_waits(kraken):
-    with Site(kraken) as site:
+    # A second read of an uncommitted blob takes room again, and must not evict a blob that the test still waits for.
+    with Site(kraken, cache_bytes=2 * CACHE_BYTES) as site:
         site.start().upstream.second_halves.clear()
         receiver, paused = site.nodes[:2]
         blobs = [Blob("being pushed", "ordinary") for _ in range(4)] + [Blob("being pushed", "tiny") for _ in range(12)]  # the paused node owns some
@@ -202,15 +204,15 @@ def test_a_blob_stays_readable_while_the_commit_of_its_push_waits(kraken):
         wait_for(lambda: all(site.describe(blob) for blob in blobs), 30, "the pushes begin")
 
         def read_twice(blob):
-            first = read(site.agents[0], blob, "whole")
+            assert read(site.agents[0], blob, "whole") == "right"
             wait_for(lambda: any(site.agents[0].find(f"cache/*/*/{blob.digest[7:]}")), 30, "the agent has cached it")
-            return first, read(site.agents[0], blob, "ranged")
+            return read(site.agents[0], blob, "ranged")
 
         reads = site.pool.map(read_twice, blobs)
         assert all(blob.begun.wait(30 * SLACK) for blob in blobs[:4])
         paused.pause()
         site.upstream.second_halves.set()
-        assert set(reads) == {("right", "right")}
+        assert set(reads) == {"right"}
         paused.resume()
         assert {push.result() for push in pushes} == {201}
 
