@@ -68,6 +68,13 @@ def outcomes(report: Path) -> Iterator[tuple[str, str]]:
             yield name, "passed"
 
 
+def failure_lines(report: Path) -> Iterator[str]:
+    """Where and why each Python case failed, for the end of a long log."""
+    for failure in ElementTree.parse(report).iterfind(".//testcase/*[@message]"):
+        if failure.tag != "skipped":
+            yield from (line[:300] for line in re.findall(r"^(?:tests/\S+: in .*|E .*)", failure.text or "", re.MULTILINE)[:8])
+
+
 def missing_cases(expected: set[str], results: Iterable[tuple[str, str]], long: set[str]) -> list[str]:
     covered = long | {name for name, outcome in results if outcome != "skipped" or name in MAY_SKIP}
     return sorted(expected - covered - {name.partition("[")[0] for name in covered})
@@ -95,6 +102,9 @@ def main() -> None:
     for name, outcome in results:
         if outcome != "passed":
             print(f"{outcome}: {name}")
+    for report in sorted(Path(sys.argv[1]).glob("*/pytest/*.xml")):
+        for line in failure_lines(report):
+            print(f"  {line}")
     totals = Counter(outcome for _, outcome in results)
     print(f"{totals['passed']} passed, {totals['failed']} failed, {totals['skipped']} skipped")
     if partial:

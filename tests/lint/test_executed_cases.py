@@ -1,6 +1,6 @@
 """A case that is written but never runs is reported."""
 
-from tests.lint.executed_cases import describe_omitted, missing_cases, outcomes, written_cases
+from tests.lint.executed_cases import describe_omitted, failure_lines, missing_cases, outcomes, written_cases
 
 FILES = {
     "tests/a_test.cc": "TEST(A, Runs) {}\nTEST_P(B,\n  Runs) {}\n#if 0\nTEST_F(A, CompiledOut) {}\n#endif\nTEST(A, Skips) {}\nTEST(A, DISABLED_Off) {}\n",
@@ -32,3 +32,9 @@ def test_cases_that_no_tier_runs_are_found(tmp_path):
 def test_omitted_cases_are_counted_by_kind():
     text = describe_omitted(["tests.test_a.test_b[0.5]", "sim_nodes", "unit_http", "A.B", "A.C", "A.D"])
     assert "1 Python cases, and 2 test programs and simulator runs with 3 unit cases" in text
+
+
+def test_a_failure_is_summed_up_by_its_place_and_its_message(tmp_path):
+    text = "[gw2] linux\ntests/test_b.py:7: in test_runs\n    assert 1 == 2\nE   assert 1 == 2"
+    (report := tmp_path / "b.xml").write_text(f'<testsuites><testcase><failure message="m">{text}</failure></testcase></testsuites>')
+    assert list(failure_lines(report)) == ["tests/test_b.py:7: in test_runs", "E   assert 1 == 2"]
