@@ -1,5 +1,7 @@
 #include "src/agent/sources/outage.h"
 
+#include "src/net/event.h"
+#include "src/net/scope.h"
 #include "src/net/while_alive.h"
 
 namespace kraken::agent {
@@ -11,33 +13,32 @@ struct Search {
   std::shared_ptr<p2p::Download> download;
 };
 
-net::Task<void> ask_peers(std::shared_ptr<Search> search, p2p::Scheduler& scheduler, std::string ns, Digest digest) {
-  auto download = co_await scheduler.download_from_contacts(ns, digest);
-  if (!download) download = co_await scheduler.resume(std::move(ns), digest);
-  search->download = download.value_or(nullptr);
+net::Task<void> ask_peers(std::shared_ptr<Search> search, net::Task<OpenedBlob> opening) {
+  const auto opened = co_await std::move(opening);
+  if (opened) search->download = opened->download;
   search->ended.count_down();
   co_return Result<>{};
 }
 
 }  // namespace
 
-net::Task<Opened> or_from_peers(net::Task<Opened> from_nodes, Cluster& cluster, p2p::Scheduler& scheduler,
-                                std::string ns, Digest digest) {
+net::Task<OpenedBlob> or_during_outage(Cluster& cluster, net::Task<OpenedBlob> through_nodes,
+                                       net::Task<OpenedBlob> without_nodes) {
   const auto search = std::make_shared<Search>();
   net::Scope scope(co_await boost::asio::this_coro::executor);
   const auto begin_search = [&] {
     if (std::exchange(search->has_begun, true)) return;
-    scope.spawn("agent.ask_peers", ask_peers(search, scheduler, ns, digest));
+    scope.spawn("agent.ask_peers", ask_peers(search, std::move(without_nodes)));
   };
   const auto is_worth_waiting = [&] {
     if (cluster.silence() >= NodeHealth::kPeersAfter) begin_search();
     return !search->download;
   };
-  auto opened = co_await net::while_alive(is_worth_waiting, std::move(from_nodes), {});
+  auto opened = co_await net::while_alive(is_worth_waiting, std::move(through_nodes), {});
   if (!opened && opened.error().code == Code::kUnavailable) {
     begin_search();
     (void)co_await search->ended.wait(NodeHealth::kDownAfter);
-    if (search->download) opened = search->download;
+    if (search->download) opened = OpenedBlob{.download = search->download};
   }
   if (search->has_begun) (void)co_await scope.stop();
   co_return opened;

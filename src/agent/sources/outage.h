@@ -1,20 +1,23 @@
 #pragma once
-// Turns to known peers when no node responds.
-// Threads: any loop.
+// Chooses between two ways to open a blob, of which the second needs no node. Threads: any loop.
 
-#include <variant>
+#include <memory>
 
 #include "src/agent/cluster/cluster.h"
-#include "src/agent/sources/small_blobs.h"
+#include "src/p2p/download.h"
+#include "src/registry/content/source.h"
 
 namespace kraken::agent {
 
-/// The content of a small blob, or a download that has begun.
-using Opened = std::variant<SmallBlobs::Bytes, std::shared_ptr<p2p::Download>>;
+/// A provider sets one of the two, or neither if it does not have the blob.
+struct OpenedBlob {
+  content::SourcePtr source = nullptr;  // of a whole blob
+  std::shared_ptr<p2p::Download> download = nullptr;
+};
 
-/// Runs `from_nodes`, which is cancelled if the nodes are silent and a peer offers the blob. kUnavailable: no peer
-/// offers the blob either.
-net::Task<Opened> or_from_peers(net::Task<Opened> from_nodes, Cluster& cluster, p2p::Scheduler& scheduler,
-                                std::string ns, Digest digest);
+/// Runs `through_nodes`. If the nodes fall silent or are unavailable, it also runs `without_nodes`, whose download
+/// then cancels and replaces the first. kUnavailable: neither has the blob.
+net::Task<OpenedBlob> or_during_outage(Cluster& cluster, net::Task<OpenedBlob> through_nodes,
+                                       net::Task<OpenedBlob> without_nodes);
 
 }  // namespace kraken::agent

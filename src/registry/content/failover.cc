@@ -6,8 +6,8 @@ namespace kraken::content {
 
 void Failover::close(std::optional<Error> failure) {
   is_open_ = false;
-  if (!failure) next_ = 0;
-  if (failure && failure->code == Code::kCancelled) next_ = providers_.size();
+  if (!failure) tries_ = 0;
+  if (failure && failure->code == Code::kCancelled) tries_ = tries_max_;
   attempt_.failure = std::move(failure);
   attempt_.reasons.clear();
 }
@@ -16,12 +16,14 @@ net::Task<> Failover::open() {
   attempt_.offset = rest_.offset;
   attempt_.length.reset();
   if (!expected_.empty() || rest_.offset + rest_.length < size()) attempt_.length = rest_.length;
-  while (!is_open_ && next_ < providers_.size()) {
-    const auto opened = co_await open_with(providers_[next_++]);
+  while (!is_open_ && tries_ < tries_max_) {
+    const Provider& provider = reopen_ ? reopen_ : providers_[tries_];
+    attempt_.is_last = ++tries_ == tries_max_;
+    const auto opened = co_await open_with(provider);
     is_open_ = opened.value_or(false);
     if (opened) continue;
     attempt_.failure = opened.error();
-    next_ = providers_.size();
+    tries_ = tries_max_;
   }
   if (is_open_) co_return Result<>();
   co_return std::unexpected(attempt_.failure.value_or(Error{Code::kUnavailable, "no provider has the blob"}));
@@ -50,7 +52,7 @@ net::Task<Slice> Failover::next(std::span<char> buffer) {
       continue;
     }
     attempt_.has_begun = true;
-    if (order_ == Order::kAgainAfterProgress) next_ = 0;
+    if (reopen_) tries_ = 0;
     co_return advance(*slice);
   }
   co_return Slice{};

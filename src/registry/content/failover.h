@@ -16,6 +16,7 @@ struct Attempt {
   std::optional<std::uint64_t> length = {};
   bool must_be_verified = false;
   bool has_begun = false;             // the reader has got some bytes
+  bool is_last = false;               // no other attempt follows if this one delivers nothing
   std::optional<Error> failure = {};  // of the last source
   std::string reasons = {};           // of the providers that passed, for the last one's error
 };
@@ -25,15 +26,18 @@ using Provider = std::function<net::Task<SourcePtr>(Attempt&)>;
 
 class Failover final : public Source {
  public:
-  /// Whether the list starts over after a source has delivered bytes.
-  enum class Order : std::uint8_t { kOnce, kAgainAfterProgress };
-
-  /// Asks no provider before it has to.
-  Failover(std::uint64_t size, http::Range range, std::vector<Provider> providers, Order order)
-      : Source(size, range), providers_(std::move(providers)), order_(order) {}
+  /// Asks each provider once, and none before it has to.
+  Failover(std::uint64_t size, http::Range range, std::vector<Provider> providers)
+      : Source(size, range), providers_(std::move(providers)), tries_max_(providers_.size()) {}
   /// Begins with a source that is open.
-  Failover(SourcePtr first, std::vector<Provider> providers, Order order)
-      : Failover(first->size(), first->rest(), std::move(providers), order) {
+  Failover(SourcePtr first, std::vector<Provider> providers)
+      : Failover(first->size(), first->rest(), std::move(providers)) {
+    current_ = std::move(first);
+    is_open_ = true;
+  }
+  /// Asks `reopen` after every failure, until it has been asked `tries_max` times without a byte in between.
+  Failover(SourcePtr first, Provider reopen, std::size_t tries_max)
+      : Source(first->size(), first->rest()), reopen_(std::move(reopen)), tries_max_(tries_max) {
     current_ = std::move(first);
     is_open_ = true;
   }
@@ -52,9 +56,10 @@ class Failover final : public Source {
   /// Gives up the current source. Without a failure, the list starts over.
   void close(std::optional<Error> failure);
 
-  const std::vector<Provider> providers_;
-  const Order order_;
-  std::size_t next_ = 0;  // of providers_
+  const std::vector<Provider> providers_ = {};
+  const Provider reopen_ = nullptr;  // replaces the list
+  const std::size_t tries_max_;
+  std::size_t tries_ = 0;
   Attempt attempt_;
   std::vector<http::Range> expected_;
   SourcePtr current_;  // stays until it is replaced, so that its download keeps running

@@ -127,8 +127,7 @@ net::Task<SourcePtr> BackendCache::open_coming(std::string name, Digest digest, 
   const content::Provider again = [this, name, digest](const content::Attempt& attempt) {
     return open_at_fetcher(name, digest, attempt.offset, attempt.length, nullptr);
   };
-  auto fetches = std::make_unique<content::Failover>(std::move(first), std::vector(kReopensMax, again),
-                                                     content::Failover::Order::kAgainAfterProgress);
+  auto fetches = std::make_unique<content::Failover>(std::move(first), again, kReopensMax);
   if (length && *length < fetches->size()) KR_CO_CHECK(co_await fetches->expect(std::vector{fetches->rest()}));
   co_return std::make_unique<Relayed>(std::move(fetches), digest);
 }

@@ -98,7 +98,7 @@ net::Task<content::SourcePtr> ReplicaReader::open(Digest digest, std::uint64_t o
                                                   std::optional<Repository> in) {
   KR_CO_TRY(const auto row, co_await record(digest, std::move(in)));
   KR_CO_TRY(const http::Range range, content::range_within(row.size, offset, length));
-  auto source = std::make_unique<content::Failover>(row.size, range, providers(digest, row), content::Failover::Order::kOnce);
+  auto source = std::make_unique<content::Failover>(row.size, range, providers(digest, row));
   const auto opened = co_await source->verify();
   if (!opened) co_return std::unexpected(opened.error().code == Code::kCancelled ? opened.error() : no_holder(digest, {}));
   co_return source;

@@ -79,10 +79,10 @@ net::Task<SourcePtr> Reader::open(Checked blob, ReadOptions options) {
                                          row ? std::nullopt : std::optional(row.error())));
   if (row) {
     KR_CO_TRY(const http::Range range, content::range_within(row->size, first.offset, first.length));
-    co_return std::make_unique<Failover>(row->size, range, std::move(providers), Failover::Order::kOnce);
+    co_return std::make_unique<Failover>(row->size, range, std::move(providers));
   }
   KR_CO_TRY(SourcePtr source, co_await providers.back()(first));  // only it can tell the size
-  co_return std::make_unique<Failover>(std::move(source), std::move(providers), Failover::Order::kOnce);
+  co_return std::make_unique<Failover>(std::move(source), std::move(providers));
 }
 
 net::Task<bool> Reader::may_be_in_backend(Checked blob, Code missing) {

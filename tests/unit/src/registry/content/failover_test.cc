@@ -46,12 +46,22 @@ class FailoverTest : public ::testing::Test {
     return net::block_on(loops_.at(0).executor(), std::move(task));
   }
 
-  Failover over(const std::vector<Script>& scripts, Failover::Order order = Failover::Order::kOnce) {
+  Failover over(const std::vector<Script>& scripts) {
     calls_.clear();
     std::vector<Provider> providers;
     for (char name = 'a'; const Script& script : scripts)
       providers.emplace_back(std::bind_front(&FailoverTest::open, this, name++, script));
-    return {kBlob.size(), {0, kBlob.size()}, std::move(providers), order};
+    return {kBlob.size(), {0, kBlob.size()}, std::move(providers)};
+  }
+
+  /// Begins with a source that fails at once, and reopens up to twice in a row.
+  Failover reopening(Script script) {
+    calls_.clear();
+    auto first = std::make_unique<Scripted>(http::Range{0, kBlob.size()}, Script{.bytes = 0});
+    Provider reopen = [this, script](const Attempt& attempt) {
+      return open(attempt.is_last ? 'b' : 'a', script, attempt);
+    };
+    return {std::move(first), std::move(reopen), 2};
   }
 
   /// The bytes, or the name of the error.
@@ -76,29 +86,37 @@ class FailoverTest : public ::testing::Test {
 };
 
 TEST_F(FailoverTest, ContinuesAtTheNextProvider) {
-  using enum Failover::Order;
   const struct {
     std::vector<Script> providers;
-    Failover::Order order;
     std::string_view result;
     std::string_view calls;
   } cases[] = {
-      {{{}, {}}, kOnce, kBlob, "a0"},
-      {{{kPasses}, {}}, kOnce, kBlob, "a0 b0"},
-      {{{.bytes = 3}, {kPasses}, {.bytes = 4}, {}}, kOnce, kBlob, "a0 b3 c3 d7"},
-      {{{.bytes = 3}, {.bytes = 4}}, kOnce, info(Code::kClosed).name, "a0 b3"},
-      {{{.bytes = 3}, {kFails}, {}}, kOnce, info(Code::kDenied).name, "a0 b3"},
-      {{{.bytes = 3}, {kOtherSize}, {}}, kOnce, info(Code::kUnavailable).name, "a0 b3"},
-      {{{.bytes = 3, .failure = Code::kCancelled}, {}}, kOnce, info(Code::kCancelled).name, "a0"},
-      {{{kPasses}}, kOnce, info(Code::kUnavailable).name, "a0"},
-      {{{.bytes = 4}, {}}, kAgainAfterProgress, kBlob, "a0 a4 a8"},
-      {{{.bytes = 0}, {.bytes = 0}}, kAgainAfterProgress, info(Code::kClosed).name, "a0 b0"},
+      {{{}, {}}, kBlob, "a0"},
+      {{{kPasses}, {}}, kBlob, "a0 b0"},
+      {{{.bytes = 3}, {kPasses}, {.bytes = 4}, {}}, kBlob, "a0 b3 c3 d7"},
+      {{{.bytes = 3}, {.bytes = 4}}, info(Code::kClosed).name, "a0 b3"},
+      {{{.bytes = 3}, {kFails}, {}}, info(Code::kDenied).name, "a0 b3"},
+      {{{.bytes = 3}, {kOtherSize}, {}}, info(Code::kUnavailable).name, "a0 b3"},
+      {{{.bytes = 3, .failure = Code::kCancelled}, {}}, info(Code::kCancelled).name, "a0"},
+      {{{kPasses}}, info(Code::kUnavailable).name, "a0"},
   };
   for (const auto& one : cases) {
-    Failover source = over(one.providers, one.order);
+    Failover source = over(one.providers);
     EXPECT_EQ(read(source), one.result) << one.calls;
     EXPECT_EQ(calls_, one.calls);
   }
+}
+
+TEST_F(FailoverTest, ReopensForAsLongAsSourcesDeliver) {
+  Failover source = reopening({.bytes = 4});
+  EXPECT_EQ(read(source), kBlob);
+  EXPECT_EQ(calls_, "a0 a4 a8");
+}
+
+TEST_F(FailoverTest, GivesUpAfterALastTryWithoutProgress) {
+  Failover source = reopening({.bytes = 0});
+  EXPECT_EQ(read(source), info(Code::kClosed).name);
+  EXPECT_EQ(calls_, "a0 b0");
 }
 
 TEST_F(FailoverTest, StaysFailedAfterAFinalError) {
