@@ -5,7 +5,7 @@ kraken_library(kraken_storage_backend
     http_files/http_files.cc
     huggingface/hub_client.cc huggingface/huggingface.cc
     redis/redis.cc redis/redis_cluster.cc redis/redis_nodes.cc redis/resp.cc
-    registry/challenge.cc registry/registry.cc registry/lent_secrets.cc registry/secret_check.cc registry/registry_client.cc registry/registry_credentials.cc
+    registry/challenge.cc registry/registry.cc registry/lent_secrets.cc registry/secret_check.cc registry/registry_client.cc registry/registry_credentials.cc registry/upload_session.cc
     s3/s3.cc s3/s3_bucket.cc s3/s3_login.cc s3/s3_service.cc s3/s3_sweep.cc s3/s3_upload.cc s3/s3_xml.cc s3/sigv4.cc
     shadow/shadow.cc
     sql/sql.cc sql/sql_mysql.cc sql/sql_sqlite.cc sql/sql_table.cc

@@ -69,28 +69,22 @@ net::Task<std::string> Registry::call(http::ClientRequest request, std::string w
   co_return co_await response.read_all(kManifestBytesMax);
 }
 
-net::Task<std::string> Registry::start_upload() {
-  KR_CO_TRY(auto begun, co_await send(request(http::Method::kPost, "blobs/uploads/"), "start of an upload"));
-  KR_CO_CHECK(co_await begun.read_all(kManifestBytesMax));
-  const std::string location(begun.headers.first("Location"));
-  if (location.empty()) co_return fail(Code::kProtocol, "the registry started an upload without a Location header");
-  co_return location;
-}
-
-http::ClientRequest Registry::finish_upload(const std::string& location, const Digest& digest) const {
-  http::ClientRequest put = request(http::Method::kPut, location);
-  put.target += (put.target.contains('?') ? "&digest=" : "?digest=") + http::query_escape(digest.str());
-  put.headers.set("Content-Type", "application/octet-stream");
-  return put;
+backend::UploadSession Registry::upload_session(std::string what, std::string location) {
+  const auto send_step = [this, what = std::move(what)](http::ClientRequest step) {
+    http::ClientRequest out = request(step.method, step.target);
+    for (const http::Header& line : step.headers.all()) out.headers.set(line.name, line.value);
+    out.body = std::move(step.body);
+    return send(std::move(out), step.method == http::Method::kPost ? "start of an upload" : what);
+  };
+  if (location.empty()) location = fmt::format("/v2/{}/blobs/uploads/", repository_.str());
+  return {send_step, client_->options().address, std::move(location)};
 }
 
 net::Task<> Registry::put_blob(std::string content) {
   const Digest digest = Digest::of(content);
-  KR_CO_TRY(const std::string location, co_await start_upload());
-  http::ClientRequest put = finish_upload(location, digest);
-  put.body = std::move(content);
-  KR_CO_CHECK(co_await call(std::move(put), "blob " + digest.str()));
-  co_return Result<>();
+  backend::UploadSession session = upload_session("blob " + digest.str());
+  KR_CO_CHECK(co_await session.start(digest));
+  co_return co_await session.finish(digest, std::move(content));
 }
 
 net::Task<std::string> Registry::get_manifest(std::string reference) {

@@ -7,6 +7,7 @@
 #include "src/net/loop.h"
 #include "src/net/tls.h"
 #include "storage/backend/registry/registry_client.h"
+#include "storage/backend/registry/upload_session.h"
 #include "tools/client/target.h"
 
 namespace kraken::client {
@@ -35,17 +36,15 @@ class Registry {
   /// HOST:PORT/REPOSITORY.
   std::string name() const;
 
-  /// `path` follows /v2/REPOSITORY/, unless it is an upload's Location.
+  /// `path` follows /v2/REPOSITORY/, unless it is a URL or begins with a slash.
   http::ClientRequest request(http::Method method, const std::string& path) const;
   /// A 2xx response. Any other is an error about `what`.
   net::Task<http::ClientResponse> send(http::ClientRequest request, std::string what);
   /// The same, for a short body.
   net::Task<std::string> call(http::ClientRequest request, std::string what);
 
-  /// Returns the session's Location.
-  net::Task<std::string> start_upload();
-  /// The PUT that ends a session, without its body.
-  http::ClientRequest finish_upload(const std::string& location, const Digest& digest) const;
+  /// Returns a session that has not started yet, or the one at `location`. Its errors are about `what`.
+  backend::UploadSession upload_session(std::string what, std::string location = "");
   net::Task<> put_blob(std::string content);
 
   /// Verified, if the reference is a digest.

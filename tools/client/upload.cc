@@ -1,6 +1,5 @@
 #include <fcntl.h>
 
-#include <charconv>
 #include <set>
 
 #include "src/base/file.h"
@@ -28,11 +27,12 @@ class FileUpload {
   }
 
  private:
-  /// That of a killed push. A push works without one.
+  /// Finds the session that a killed push has left. A push works without one.
   Result<> load_session() {
     auto state = WorkDirectory::open(registry_.name() + "@" + file_.digest.str());
     if (!state) return {};
-    location_ = file::read_all(state->path() / "location", 1 << 16).value_or("");
+    const std::string location = file::read_all(state->path() / "location", 1 << 16).value_or("");
+    if (!location.empty()) session_ = registry_.upload_session(file_.path, location);
     state_ = *std::move(state);
     return {};
   }
@@ -43,39 +43,31 @@ class FileUpload {
     KR_CO_TRY(fd_, file::open(transfer_.root / file_.path, O_RDONLY));
     KR_CO_TRY(const std::uint64_t bytes, file::size(fd_.get()));
     KR_CO_CHECK(co_await find_session(bytes));
-    offset_ = stored_;
+    offset_ = stored_ = session_->offset();
     transfer_.observer.begin(file_.digest, offset_);
-    auto put = registry_.finish_upload(location_, file_.digest);
-    if (offset_ > 0 && offset_ < bytes) put.headers.set("Content-Range", fmt::format("{}-{}", offset_, bytes - 1));
-    // Read here instead of by sendfile, so that the bar moves.
-    put.body = http::BodySource{[this](std::span<char> into) { return read(into); }, bytes - offset_};
-    auto sent = co_await registry_.call(std::move(put), file_.path);
+    // The file is read here instead of by sendfile, so that the bar moves.
+    http::BodySource rest{[this](std::span<char> into) { return read(into); }, bytes - offset_};
+    auto sent = co_await session_->finish(file_.digest, std::move(rest));
     // The registry was still writing the broken request's bytes.
     if (!sent && stored_ > 0 &&
         (sent.error().code == Code::kConflict || sent.error().code == Code::kRangeNotSatisfiable))
       sent.error().code = Code::kUnavailable;
-    KR_CO_CHECK(sent);
-    co_return Result<>();
+    co_return sent;
   }
 
-  /// That of the last attempt, if the registry still has bytes of it. Otherwise a new one.
+  /// Continues the last attempt's session if the registry still has bytes of it, and otherwise starts another.
   net::Task<> find_session(std::uint64_t bytes) {
-    if (!location_.empty()) {
-      const auto status = co_await registry_.send(registry_.request(http::Method::kGet, location_), file_.path);
-      if (!status && status.error().retryable()) co_return std::unexpected(status.error());
-      const std::string_view range = status ? status->headers.first("Range") : "";
-      std::uint64_t last = 0;  // "0-0" also stands for an empty session
-      if (range.starts_with("0-")) std::from_chars(range.begin() + 2, range.end(), last);
-      if (last > 0 && last < bytes) {
-        stored_ = last + 1;
-        location_ = status->headers.get("Location").value_or(location_);
-        co_return Result<>();
-      }
+    if (session_) {
+      const auto refreshed = co_await session_->refresh();
+      if (!refreshed && refreshed.error().retryable()) co_return refreshed;
+      if (refreshed && session_->offset() > 0 && session_->offset() <= bytes) co_return Result<>();
     }
-    KR_CO_TRY(location_, co_await registry_.start_upload());
+    backend::UploadSession fresh = registry_.upload_session(file_.path);
+    KR_CO_CHECK(co_await fresh.start(file_.digest));
+    session_ = std::move(fresh);
     if (state_)
-      (void)co_await registry_.pool().run([this] { return file::replace(state_->path() / "location", location_); });
-    stored_ = 0;
+      (void)co_await registry_.pool().run(
+          [this] { return file::replace(state_->path() / "location", session_->location()); });
     co_return Result<>();
   }
 
@@ -92,7 +84,7 @@ class FileUpload {
   const artifact::File& file_;
   UniqueFd fd_;
   std::optional<WorkDirectory> state_;
-  std::string location_;
+  std::optional<backend::UploadSession> session_;
   std::uint64_t stored_ = 0;  // as the registry last reported
   std::uint64_t offset_ = 0;
 };

@@ -1,6 +1,5 @@
 #include "src/node/replication/server.h"
 
-#include "config/host.h"
 #include "storage/backend/http_service.h"
 
 namespace kraken::remotes {
@@ -17,12 +16,11 @@ net::Task<http::ClientResponse> Server::ask_well(http::ClientRequest request, st
   co_return co_await backend::accepted(std::move(response), host());
 }
 
-Result<std::string> Server::location_of(const http::ClientResponse& response, const std::string& target) const {
-  KR_TRY(const http::Url base, http::resolve(options_.address, target));
-  const auto url = http::resolve(base, response.headers.first("Location"));
-  if (!url || !response.headers.has("Location"))
-    return fail(Code::kProtocol, "{} started an upload without a valid Location header", host());
-  return fmt::format("{}://{}{}", url->scheme, config::host_with_port(url->host, url->port), url->target);
+backend::UploadSession Server::upload_to(const Repository& repository) {
+  const auto send = [this, name = repository.str()](http::ClientRequest request) {
+    return ask_well(std::move(request), name);
+  };
+  return {send, options_.address, path(repository, "blobs/uploads/")};
 }
 
 }  // namespace kraken::remotes

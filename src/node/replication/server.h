@@ -6,6 +6,7 @@
 #include "http/client.h"
 #include "src/core/names.h"
 #include "storage/backend/registry/registry.h"
+#include "storage/backend/registry/upload_session.h"
 
 namespace kraken::remotes {
 
@@ -37,8 +38,8 @@ class Server {
   net::Task<std::unique_ptr<backend::Download>> open(std::string key, std::uint64_t offset) {
     return registry_.open(std::move(key), offset);
   }
-  /// The URL in the Location of the response to a request for `target`. kProtocol.
-  Result<std::string> location_of(const http::ClientResponse& response, const std::string& target) const;
+  /// Returns a session that has not started yet.
+  backend::UploadSession upload_to(const Repository& repository);
 
  private:
   backend::Registry registry_;

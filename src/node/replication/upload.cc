@@ -2,9 +2,7 @@
 
 #include <algorithm>
 #include <bit>
-#include <charconv>
 
-#include "http/url.h"
 #include "src/net/deadline.h"
 #include "storage/backend/http_service.h"
 
@@ -17,27 +15,12 @@ constexpr int kBreaksMax = 5;  // in a row, without a byte in between
 constexpr Duration kBusyPoll = std::chrono::milliseconds(200);
 constexpr std::size_t kSentMax = 10'000;
 constexpr std::size_t kBrokenMax = 1000;
-constexpr std::size_t kAnswerBytesMax = 64 << 10;
 
 /// A 4xx that repeating the request cannot change.
 bool is_refusal(const Error& error) {
   constexpr Code kRefusals[] = {Code::kNotFound, Code::kDenied, Code::kUnsupported, Code::kInvalidArgument,
                                 Code::kTooLarge};
   return std::ranges::count(kRefusals, error.code) > 0;
-}
-
-http::BodySource streamed(std::shared_ptr<Bytes> source, std::uint64_t length) {
-  return {.read = [source = std::move(source)](std::span<char> into) { return source->read(into); }, .length = length};
-}
-
-/// "0-1023" is 1024 bytes. Of an empty session some say "0-0".
-std::uint64_t bytes_in(std::string_view range) {
-  const auto dash = range.find('-');
-  std::uint64_t last = 0;
-  if (dash == std::string_view::npos) return 0;
-  const std::string_view number = range.substr(dash + 1);
-  const auto [end, ec] = std::from_chars(number.data(), number.data() + number.size(), last);
-  return ec != std::errc() || last == 0 ? 0 : last + 1;
 }
 
 }  // namespace
@@ -83,45 +66,35 @@ net::Task<void> Uploads::upload(Repository repository, Digest digest, DigestName
   KR_CO_TRY(auto session, co_await begin(repository, digest, name));
   if (!session) co_return Result<>();
   Result<> sent;
-  if (chunk_bytes || session->offset > 0) {
-    sent = co_await send_rest(repository.str(), *session, digest, size, chunk_bytes.value_or(kChunkBytes));
+  if (chunk_bytes || session->offset() > 0) {
+    sent = co_await send_rest(*session, digest, size, chunk_bytes.value_or(kChunkBytes));
     if (!sent && !is_refusal(sent.error())) {
       if (broken_.size() >= kBrokenMax) broken_.clear();
       broken_.insert_or_assign({repository, digest}, *std::move(session));
       co_return sent;
     }
   }
-  if (sent) sent = co_await finish(repository.str(), *session, digest, name, size);
+  if (sent) sent = co_await finish(*session, digest, name, size);
   if (!sent && is_refusal(sent.error())) {
     // If this fails, the registry expires the session.
-    auto cancelling = server_.ask(request_of(http::Method::kDelete, session->target), repository.str());
-    [[maybe_unused]] const auto cancelled = co_await net::with_deadline(std::chrono::seconds(5), std::move(cancelling));
+    std::ignore = co_await net::with_deadline(std::chrono::seconds(5), session->cancel());
   }
   co_return sent;
 }
 
-net::Task<void> Uploads::finish(std::string repository, Session session, Digest digest, DigestName name,
-                                std::uint64_t size) {
-  const char joint = session.target.contains('?') ? '&' : '?';
-  auto request = request_of(http::Method::kPut, fmt::format("{}{}digest={}", session.target, joint, name.str()));
-  request.headers.set("Content-Type", "application/octet-stream");
-  request.timeout = std::chrono::minutes(15);  // some registries hash the blob only now
-  const std::uint64_t rest = size - std::min(size, session.offset);
-  if (rest > 0) {
-    KR_CO_TRY(auto source, co_await content_.open(digest, session.offset, rest));
-    request.body = streamed(std::move(source), rest);
-  }
-  KR_CO_TRY(auto response, co_await server_.ask_well(std::move(request), std::move(repository)));
-  KR_CO_CHECK(co_await response.read_all(kAnswerBytesMax));
-  bytes_.add(static_cast<double>(rest));
+net::Task<void> Uploads::finish(Session& session, Digest digest, DigestName name, std::uint64_t size) {
+  const std::uint64_t bytes = size - std::min(size, session.offset());
+  if (bytes == 0) co_return co_await session.finish(std::move(name));
+  KR_CO_TRY(auto rest, co_await content_.open(digest, session.offset(), bytes));
+  KR_CO_CHECK(co_await session.finish(std::move(name), http::BodySource{std::move(rest), bytes}));
+  bytes_.add(static_cast<double>(bytes));
   co_return Result<>();
 }
 
-net::Task<void> Uploads::send_rest(std::string repository, Session& session, Digest digest, std::uint64_t size,
-                                   std::uint64_t chunk_bytes) {
-  for (int breaks = 0; session.offset < size;) {
-    const std::uint64_t before = session.offset;
-    auto sent = co_await send_chunk(repository, session, digest, std::min(chunk_bytes, size - before));
+net::Task<void> Uploads::send_rest(Session& session, Digest digest, std::uint64_t size, std::uint64_t chunk_bytes) {
+  for (int breaks = 0; session.offset() < size;) {
+    const std::uint64_t before = session.offset();
+    auto sent = co_await send_chunk(session, digest, std::min(chunk_bytes, size - before));
     if (sent) {
       breaks = 0;
       continue;
@@ -130,9 +103,9 @@ net::Task<void> Uploads::send_rest(std::string repository, Session& session, Dig
     if (code == Code::kCancelled || code == Code::kPending || code == Code::kTooLarge || breaks == kBreaksMax)
       co_return sent;
     KR_CO_CHECK(co_await backend::wait_after(breaks + 1));
-    // Where it does not say, the first error tells more.
-    if (const auto known = co_await look_up(repository, session); !known) co_return sent;
-    breaks = session.offset > before ? 0 : breaks + 1;
+    // If the registry does not say what it has, the first error tells more.
+    if (const auto known = co_await session.refresh(); !known) co_return sent;
+    breaks = session.offset() > before ? 0 : breaks + 1;
   }
   co_return Result<>();
 }
@@ -141,53 +114,28 @@ net::Task<std::optional<Uploads::Session>> Uploads::begin(Repository repository,
   if (const auto broken = broken_.find({repository, digest}); broken != broken_.end()) {
     Session session = std::move(broken->second);
     broken_.erase(broken);
-    const auto known = co_await look_up(repository.str(), session);
+    const auto known = co_await session.refresh();
     if (known) co_return session;
     if (!is_refusal(known.error())) {
       broken_.insert_or_assign({repository, digest}, std::move(session));
       co_return std::unexpected(known.error());
     }
   }
-  const std::string target = server_.path(repository, "blobs/uploads/");
-  Result<http::ClientResponse> begun = fail(Code::kDenied, "no repository to mount the blob from");
+  Session session = server_.upload_to(repository);
   if (const auto other = sent_.find(digest); other != sent_.end() && other->second != repository) {
-    const std::string from =
-        fmt::format("?mount={}&from={}", name.str(), http::query_escape(server_.name_of(other->second)));
-    begun = co_await server_.ask_well(request_of(http::Method::kPost, target + from), repository.str());
+    const auto is_mounted = co_await session.mount(name, server_.name_of(other->second));
+    if (is_mounted) co_return *is_mounted ? std::nullopt : std::optional(std::move(session));
+    // A refusal may only mean that the login cannot read the other repository.
+    if (!is_refusal(is_mounted.error())) co_return std::unexpected(is_mounted.error());
   }
-  // The login may not read that other repository.
-  if (!begun && is_refusal(begun.error()))
-    begun = co_await server_.ask_well(
-        request_of(http::Method::kPost, name.is_sha512() ? target + "?digest-algorithm=sha512" : target),
-        repository.str());
-  if (!begun) co_return std::unexpected(std::move(begun).error());
-  KR_CO_CHECK(co_await begun->read_all(kAnswerBytesMax));
-  if (begun->status == 201) co_return std::nullopt;
-  KR_CO_TRY(std::string location, server_.location_of(*begun, target));
-  co_return Session{.target = std::move(location), .offset = 0};
+  KR_CO_CHECK(co_await session.start(std::move(name)));
+  co_return session;
 }
 
-net::Task<void> Uploads::send_chunk(std::string repository, Session& session, Digest digest, std::uint64_t bytes) {
-  KR_CO_TRY(const auto source, co_await content_.open(digest, session.offset, bytes));
-  auto request = request_of(http::Method::kPatch, session.target);
-  request.headers = {{"Content-Type", "application/octet-stream"},
-                     {"Content-Range", fmt::format("{}-{}", session.offset, session.offset + bytes - 1)}};
-  request.body = streamed(source, bytes);
-  KR_CO_TRY(auto answer, co_await server_.ask_well(std::move(request), std::move(repository)));
-  KR_CO_CHECK(co_await answer.read_all(kAnswerBytesMax));
-  KR_CO_TRY(session.target, server_.location_of(answer, session.target));
-  session.offset += bytes;
+net::Task<void> Uploads::send_chunk(Session& session, Digest digest, std::uint64_t bytes) {
+  KR_CO_TRY(auto chunk, co_await content_.open(digest, session.offset(), bytes));
+  KR_CO_CHECK(co_await session.append(http::BodySource{std::move(chunk), bytes}));
   bytes_.add(static_cast<double>(bytes));
-  co_return Result<>();
-}
-
-net::Task<void> Uploads::look_up(std::string repository, Session& session) {
-  KR_CO_TRY(const auto answer,
-            co_await server_.ask_well(request_of(http::Method::kGet, session.target), std::move(repository)));
-  session.offset = bytes_in(answer.headers.first("Range"));
-  if (answer.headers.has("Location")) {
-    KR_CO_TRY(session.target, server_.location_of(answer, session.target));
-  }
   co_return Result<>();
 }
 

@@ -25,24 +25,19 @@ class Uploads {
   void use_chunks();
 
  private:
-  struct Session {
-    std::string target;
-    std::uint64_t offset = 0;  // bytes that are there
-  };
+  using Session = backend::UploadSession;
   using Upload = std::pair<Repository, Digest>;
   net::Task<void> send_missing(Repository repository, Digest digest, DigestName name);
   /// In one request if there is no `chunk_bytes`.
   net::Task<void> upload(Repository repository, Digest digest, DigestName name, std::uint64_t size,
                          std::optional<std::uint64_t> chunk_bytes);
-  /// Commits the session, with the rest of the blob as the body.
-  net::Task<void> finish(std::string repository, Session session, Digest digest, DigestName name, std::uint64_t size);
-  /// nullopt: it was mounted, and nothing is left to do.
+  /// Continues a broken session, mounts the blob, or starts a session. Returns none if the blob was mounted.
   net::Task<std::optional<Session>> begin(Repository repository, Digest digest, DigestName name);
-  /// All that follows `session`.
-  net::Task<void> send_rest(std::string repository, Session& session, Digest digest, std::uint64_t size,
-                            std::uint64_t chunk_bytes);
-  net::Task<void> send_chunk(std::string repository, Session& session, Digest digest, std::uint64_t bytes);
-  net::Task<void> look_up(std::string repository, Session& session);
+  /// Sends all that the session lacks, and continues after a broken request.
+  net::Task<void> send_rest(Session& session, Digest digest, std::uint64_t size, std::uint64_t chunk_bytes);
+  net::Task<void> send_chunk(Session& session, Digest digest, std::uint64_t bytes);
+  /// Commits the session, with the rest of the blob as the body.
+  net::Task<void> finish(Session& session, Digest digest, DigestName name, std::uint64_t size);
 
   Server& server_;
   const Content& content_;

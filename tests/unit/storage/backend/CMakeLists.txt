@@ -1,5 +1,5 @@
 kraken_unit_test(unit_storage_backend
-  SOURCES backends_test.cc contract_test.cc layout_test.cc parallel_download_test.cc pauses_test.cc redirect_test.cc registry_test.cc
+  SOURCES backends_test.cc contract_test.cc layout_test.cc parallel_download_test.cc pauses_test.cc redirect_test.cc registry_test.cc upload_session_test.cc
     gcs_login_test.cc gcs_server.cc gcs_test.cc
     hdfs_json_test.cc hdfs_test.cc
     redis_servers.cc redis_test.cc resp_test.cc slots_test.cc
