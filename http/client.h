@@ -16,6 +16,7 @@
 #include <string>
 #include <variant>
 
+#include "http/body_reader.h"
 #include "http/headers.h"
 #include "src/net/task.h"
 #include "src/net/tls.h"
@@ -33,7 +34,7 @@ class Proxies;
 /// A body that is made while it is sent: fills the span, 0 is the end. Without a length it goes out chunked. An error
 /// ends the request and the connection.
 struct BodySource {
-  std::function<net::Task<std::size_t>(std::span<char>)> read;
+  BodyReader read;
   std::optional<std::uint64_t> length;
 };
 

@@ -16,9 +16,9 @@ class BucketStore final : public Store {
     co_return object.bytes;
   }
 
-  net::Task<Stream> open(std::string key) override {
-    KR_CO_TRY(const std::shared_ptr<backend::Download> download, co_await backend_->open(root_ + key, 0));
-    co_return stream_of([download](std::span<char> into) { return download->read(into); });
+  net::Task<http::BodyReader> open(std::string key) override {
+    KR_CO_TRY(auto download, co_await backend_->open(root_ + key, 0));
+    co_return reader_of(std::move(download));
   }
 
   net::Task<std::vector<std::string>> names(std::string prefix) override {
@@ -37,7 +37,7 @@ class BucketStore final : public Store {
   }
 
   /// Backends upload files. Large blobs take turns, to bound the temporary space.
-  net::Task<> write(std::string key, Stream content, Digest digest, std::uint64_t size) override {
+  net::Task<> write(std::string key, http::BodyReader content, Digest digest, std::uint64_t size) override {
     if (size == 0) co_return co_await put(key, "");
     net::Semaphore::Permit turn;
     if (size > kLargeBytes) {

@@ -237,20 +237,20 @@ class Creation {
   struct BlobSource {
     Creation& creation;
     const BlobRecord& blob;
-    Stream stream = {};
+    http::BodyReader reader = {};
     std::optional<Error> error = {};
 
-    net::Task<std::string> read() {
-      if (!stream) {
-        KR_CO_TRY(Stream opened, co_await read_blob(creation.job_, blob));
-        stream = verified(creation.job_, std::move(opened), blob.digest, blob.size, &creation.pace_);
+    net::Task<std::size_t> open_and_read(std::span<char> into) {
+      if (!reader) {
+        KR_CO_TRY(auto opened, co_await read_blob(creation.job_, blob));
+        reader = verified(creation.job_, std::move(opened), blob.digest, blob.size, &creation.pace_);
       }
-      co_return co_await stream();
+      co_return co_await reader(into);
     }
-    net::Task<std::string> next() {
-      auto chunk = co_await read();
-      if (!chunk && chunk.error().code != Code::kCancelled) error = chunk.error();
-      co_return chunk;
+    net::Task<std::size_t> read(std::span<char> into) {
+      auto bytes = co_await open_and_read(into);
+      if (!bytes && bytes.error().code != Code::kCancelled) error = bytes.error();
+      co_return bytes;
     }
   };
 
@@ -262,7 +262,7 @@ class Creation {
     }
     BlobSource source{.creation = *this, .blob = blob};
     const auto written = co_await location_.store().write(
-        blob_key(blob.digest), [&source] { return source.next(); }, blob.digest, blob.size);
+        blob_key(blob.digest), [&source](std::span<char> into) { return source.read(into); }, blob.digest, blob.size);
     if (source.error) {
       if (source.error->code == Code::kNotFound) co_return false;
       if (unreadable_.size() < kUnreadableMax) unreadable_.emplace(blob.digest, blob);

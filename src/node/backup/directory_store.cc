@@ -94,16 +94,16 @@ class DirectoryStore final : public Store {
     });
   }
 
-  net::Task<Stream> open(std::string key) override {
+  net::Task<http::BodyReader> open(std::string key) override {
     const auto opened = new_file();
     KR_CO_CHECK(co_await run([opened, path = root_ / key]() -> Result<> {
       KR_TRY(opened->fd, file::open(path, O_RDONLY));
       KR_TRY(opened->size, file::size(opened->fd.get()));
       return {};
     }));
-    co_return Stream([this, opened] {
-      return call<std::string>([opened]() -> Result<std::string> {
-        std::string chunk(std::min<std::uint64_t>(kChunkBytes, opened->size - opened->offset), '\0');
+    co_return copying_reader([this, opened](std::size_t bytes_max) {
+      return call<std::string>([opened, bytes_max]() -> Result<std::string> {
+        std::string chunk(std::min<std::uint64_t>(bytes_max, opened->size - opened->offset), '\0');
         KR_TRY(const std::size_t got, file::read_at(opened->fd.get(), chunk, opened->offset));
         opened->offset += got;
         chunk.resize(got);
@@ -124,7 +124,7 @@ class DirectoryStore final : public Store {
     });
   }
 
-  net::Task<> write(std::string key, Stream content, Digest, std::uint64_t size) override {
+  net::Task<> write(std::string key, http::BodyReader content, Digest, std::uint64_t size) override {
     const auto out = new_file();
     out->unfinished = root_ / kUnfinishedPrefix / std::to_string(random_seed());
     auto pending = start([out, size, root = root_, blobs = config_.blobs, metadata = config_.metadata]() -> Result<> {
@@ -132,8 +132,8 @@ class DirectoryStore final : public Store {
       KR_CHECK(check_reserve(root, size, blobs.path, blobs.reserve));
       return check_reserve(root, size, metadata.path, metadata.reserve);
     });
-    for (;;) {  // each chunk is written while the next is read and hashed
-      KR_CO_TRY(std::string chunk, co_await content());
+    for (Chunker chunks(std::move(content));;) {  // each chunk is written while the next is read and hashed
+      KR_CO_TRY(std::string chunk, co_await chunks.next());
       KR_CO_CHECK(co_await finish(pending));
       if (chunk.empty()) break;
       pending = start([out, chunk = std::move(chunk)] { return out->append(chunk); });

@@ -11,8 +11,8 @@ class Store {
   virtual ~Store() = default;
 
   virtual net::Task<std::uint64_t> size(std::string key) = 0;
-  /// The store outlives the stream.
-  virtual net::Task<Stream> open(std::string key) = 0;
+  /// The store outlives the reader.
+  virtual net::Task<http::BodyReader> open(std::string key) = 0;
   /// The entries directly below `prefix`, which ends in a slash, in byte order.
   virtual net::Task<std::vector<std::string>> names(std::string prefix) = 0;
 
@@ -21,7 +21,7 @@ class Store {
   virtual net::Task<> list_sizes(std::string /*prefix*/, EachSize /*each*/) { co_return Result<>(); }
 
   /// After a crash or an error of `content`, the key has its old value or the whole new one.
-  virtual net::Task<> write(std::string key, Stream content, Digest digest, std::uint64_t size) = 0;
+  virtual net::Task<> write(std::string key, http::BodyReader content, Digest digest, std::uint64_t size) = 0;
   /// For small values that may be torn by a crash.
   virtual net::Task<> put(std::string key, std::string value) = 0;
   /// An object, or everything below a key that ends in a slash. Absence is no error.

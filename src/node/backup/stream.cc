@@ -3,71 +3,96 @@
 namespace kraken::backup {
 namespace {
 
-net::Task<std::string> fill_chunk(const blobs::BodyReader& read, bool& has_ended) {
-  std::string chunk;
-  std::size_t used = 0;
-  while (!has_ended && used < kChunkBytes) {
-    if (used == chunk.size()) chunk.resize(used == 0 ? 16 << 10 : kChunkBytes);  // most blobs are small
-    KR_CO_TRY(const std::size_t got, co_await read(std::span(chunk).subspan(used)));
-    has_ended = got == 0;
-    used += got;
-  }
-  chunk.resize(used);
-  co_return chunk;
-}
+constexpr std::size_t kChunkBytes = 1 << 20;
 
-struct VerifiedStream {
+/// Fills the whole buffer, unless the content ends first.
+struct FillingReader {
+  http::BodyReader content;
+  bool has_ended = false;
+
+  net::Task<std::size_t> operator()(std::span<char> into) {
+    std::size_t used = 0;
+    while (!has_ended && used < into.size()) {
+      KR_CO_TRY(const std::size_t bytes, co_await content(into.subspan(used)));
+      has_ended = bytes == 0;
+      used += bytes;
+    }
+    co_return used;
+  }
+};
+
+struct VerifyingReader {
   Job& job;
-  Stream stream;
+  FillingReader fill;
   Digest digest;
   std::uint64_t left;
   net::Pace* pace;
   Sha256 hash = {};
 
-  net::Task<std::string> next() {
-    KR_CO_TRY(std::string chunk, co_await stream());
-    if (chunk.size() > left || (chunk.empty() && hash.peek() != digest))
+  net::Task<std::size_t> read(std::span<char> into) {
+    KR_CO_TRY(const std::size_t bytes, co_await fill(into));
+    if (bytes > left || (bytes == 0 && hash.peek() != digest))
       co_return fail(Code::kDigestMismatch, "the content does not match {}", digest.str());
-    if (chunk.empty()) co_return chunk;
-    left -= chunk.size();
-    job.progress.bytes += chunk.size();
-    if (pace != nullptr) KR_CO_CHECK(co_await pace->take(chunk.size()));
+    if (bytes == 0) co_return bytes;
+    left -= bytes;
+    job.progress.bytes += bytes;
+    if (pace != nullptr) KR_CO_CHECK(co_await pace->take(bytes));
     KR_CO_CHECK(co_await job.compute([&] {
-      hash.update(chunk);
+      hash.update({into.data(), bytes});
       return Result<>();
     }));
-    co_return chunk;
+    co_return bytes;
   }
 };
 
+net::Task<std::size_t> copy_into(std::span<char> into, net::Task<std::string> reading) {
+  KR_CO_TRY(const std::string bytes, co_await std::move(reading));
+  co_return bytes.copy(into.data(), into.size());
+}
+
 }  // namespace
 
-Stream stream_of(Job& job, Part part) {
-  return [&job, part = std::move(part), next = std::uint64_t{0}]() mutable {
-    const std::uint64_t offset = std::exchange(next, std::min(next + kChunkBytes, part->size()));
-    return job.pool.run([part, offset] { return part->read(offset, kChunkBytes); });
-  };
+http::BodyReader copying_reader(std::function<net::Task<std::string>(std::size_t)> read) {
+  return [read = std::move(read)](std::span<char> into) { return copy_into(into, read(into.size())); };
 }
 
-Stream stream_of(blobs::BodyReader read) {
-  return [read = std::move(read), has_ended = false]() mutable { return fill_chunk(read, has_ended); };
+http::BodyReader reader_of(Job& job, Part part) {
+  return copying_reader([&job, part = std::move(part), next = std::uint64_t{0}](std::size_t bytes_max) mutable {
+    const std::uint64_t offset = std::exchange(next, std::min(next + bytes_max, part->size()));
+    return job.pool.run([part, offset, bytes_max] { return part->read(offset, bytes_max); });
+  });
 }
 
-Stream verified(Job& job, Stream stream, Digest digest, std::uint64_t size, net::Pace* pace) {
-  return [self = std::make_shared<VerifiedStream>(job, std::move(stream), digest, size, pace)] { return self->next(); };
+http::BodyReader reader_of(std::shared_ptr<backend::Download> download) {
+  return [download = std::move(download)](std::span<char> into) { return download->read(into); };
 }
 
-net::Task<> consume(Job& job, Stream stream, std::function<Result<>(std::string_view)> each) {
-  for (;;) {
-    KR_CO_TRY(const std::string chunk, co_await stream());
+http::BodyReader verified(Job& job, http::BodyReader content, Digest digest, std::uint64_t size, net::Pace* pace) {
+  const auto reader = std::make_shared<VerifyingReader>(job, FillingReader{std::move(content)}, digest, size, pace);
+  return [reader](std::span<char> into) { return reader->read(into); };
+}
+
+Chunker::Chunker(http::BodyReader content) : fill_(FillingReader{std::move(content)}) {}
+
+net::Task<std::string> Chunker::next() {
+  std::string chunk(chunk_bytes_, '\0');
+  KR_CO_TRY(const std::size_t bytes, co_await fill_(chunk));
+  if (bytes == chunk.size()) chunk_bytes_ = kChunkBytes;
+  chunk.resize(bytes);
+  co_return chunk;
+}
+
+net::Task<> consume(Job& job, http::BodyReader content, std::function<Result<>(std::string_view)> each) {
+  for (Chunker chunks(std::move(content));;) {
+    KR_CO_TRY(const std::string chunk, co_await chunks.next());
     if (chunk.empty()) co_return Result<>();
     if (each) KR_CO_CHECK(co_await job.compute([&] { return each(chunk); }));
   }
 }
 
-net::Task<Part> spool(Job& job, Stream stream) {
+net::Task<Part> spool(Job& job, http::BodyReader content) {
   const auto file = std::make_shared<Spool>(job.spool_directory());
-  KR_CO_CHECK(co_await consume(job, std::move(stream), [&](std::string_view chunk) { return file->append(chunk); }));
+  KR_CO_CHECK(co_await consume(job, std::move(content), [&](std::string_view chunk) { return file->append(chunk); }));
   co_return file;
 }
 

@@ -16,11 +16,25 @@ std::unexpected<Error> ours(Error error) {
   return std::unexpected(std::move(error));
 }
 
+class SourceReader {
+ public:
+  SourceReader(content::SourcePtr source, net::FilePool& files)
+      : source_(std::move(source)), copier_(*source_, &files) {}
+
+  net::Task<std::size_t> read(std::span<char> into) {
+    auto got = co_await copier_.read(into);
+    co_return got ? got : ours(std::move(got).error());
+  }
+
+ private:
+  const content::SourcePtr source_;
+  content::Copier copier_;
+};
+
 }  // namespace
 
-net::Task<std::size_t> Bytes::read(std::span<char> into) {
-  auto got = co_await copier_.read(into);
-  co_return got ? got : ours(std::move(got).error());
+http::BodyReader reader_of(content::SourcePtr source, net::FilePool& files) {
+  return std::bind_front(&SourceReader::read, std::make_shared<SourceReader>(std::move(source), files));
 }
 
 net::Task<std::optional<metadata::ManifestRow>> Content::manifest(Repository repository, Digest digest) const {
@@ -90,11 +104,11 @@ net::Task<std::optional<std::uint64_t>> Content::size(Digest digest) const {
   co_return (*found)->size();
 }
 
-net::Task<std::shared_ptr<Bytes>> Content::open(Digest digest, std::uint64_t offset, std::uint64_t length) const {
+net::Task<http::BodyReader> Content::open(Digest digest, std::uint64_t offset, std::uint64_t length) const {
   auto source =
       co_await store_.open(content::Permit::for_replication(), digest, {.range = http::Range{offset, length}});
   if (!source) co_return ours(std::move(source).error());
-  co_return std::make_shared<Bytes>(*std::move(source), files_);
+  co_return reader_of(*std::move(source), files_);
 }
 
 net::Task<std::string> Content::text(Digest digest) const {

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "http/body_reader.h"
 #include "src/net/file_pool.h"
 #include "src/node/metadata/client.h"
 #include "src/node/metadata/image.h"
@@ -14,17 +15,8 @@
 
 namespace kraken::remotes {
 
-/// Some of a blob's bytes on their way out.
-class Bytes {
- public:
-  Bytes(content::SourcePtr source, net::FilePool& files) : source_(std::move(source)), copier_(*source_, &files) {}
-  /// 0 after the last.
-  net::Task<std::size_t> read(std::span<char> into);
-
- private:
-  const content::SourcePtr source_;
-  content::Copier copier_;
-};
+/// Reads the rest of `source`, with files on `files`. Its errors are kPending too.
+http::BodyReader reader_of(content::SourcePtr source, net::FilePool& files);
 
 class Content {
  public:
@@ -47,7 +39,7 @@ class Content {
   net::Task<std::string> text(Digest digest) const;
   /// none: the cluster does not have it, as the platforms that a sparse index lacks.
   net::Task<std::optional<std::uint64_t>> size(Digest digest) const;
-  net::Task<std::shared_ptr<Bytes>> open(Digest digest, std::uint64_t offset, std::uint64_t length) const;
+  net::Task<http::BodyReader> open(Digest digest, std::uint64_t offset, std::uint64_t length) const;
   /// Manifests that name this one as their subject, and tags that are called after it: sha256-<hex>, sha256-<hex>.sig.
   net::Task<std::vector<Value>> attached(Repository repository, Digest subject) const;
 
