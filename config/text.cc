@@ -1,46 +1,32 @@
 #include "config/text.h"
 
 #include <algorithm>
-#include <cstdint>
+#include <boost/locale/utf.hpp>
+#include <iterator>
+
+#include "src/base/text.h"
 
 namespace kraken::config {
 namespace {
 
-void append_utf8(std::string& out, std::uint32_t point) {
-  if (point < 0x80) {
-    out += static_cast<char>(point);
-  } else if (point < 0x800) {
-    out += static_cast<char>(0xC0 | (point >> 6));
-    out += static_cast<char>(0x80 | (point & 0x3F));
-  } else if (point < 0x10000) {
-    out += static_cast<char>(0xE0 | (point >> 12));
-    out += static_cast<char>(0x80 | ((point >> 6) & 0x3F));
-    out += static_cast<char>(0x80 | (point & 0x3F));
-  } else {
-    out += static_cast<char>(0xF0 | (point >> 18));
-    out += static_cast<char>(0x80 | ((point >> 12) & 0x3F));
-    out += static_cast<char>(0x80 | ((point >> 6) & 0x3F));
-    out += static_cast<char>(0x80 | (point & 0x3F));
-  }
-}
+namespace utf = boost::locale::utf;
 
-std::string from_utf16(std::string_view bytes, bool big) {
-  constexpr std::uint32_t kUnknown = 0xFFFD;
-  const auto unit = [&](std::size_t at) -> std::uint32_t {
-    const auto one = static_cast<unsigned char>(bytes[at]);
-    const auto two = static_cast<unsigned char>(bytes[at + 1]);
-    return big ? one * 256U + two : two * 256U + one;
-  };
-  std::string out;
+std::string from_utf16(std::string_view bytes, bool is_big_endian) {
+  std::u16string units;
   for (std::size_t at = 0; at + 1 < bytes.size(); at += 2) {
-    std::uint32_t point = unit(at);
-    if (point >= 0xD800 && point < 0xE000) {
-      const std::uint32_t low = point < 0xDC00 && at + 3 < bytes.size() ? unit(at + 2) : 0;
-      const bool pair = low >= 0xDC00 && low < 0xE000;
-      point = pair ? 0x10000 + ((point - 0xD800) << 10) + (low - 0xDC00) : kUnknown;
-      if (pair) at += 2;
+    const auto high = static_cast<unsigned char>(bytes[is_big_endian ? at : at + 1]);
+    const auto low = static_cast<unsigned char>(bytes[is_big_endian ? at + 1 : at]);
+    units += static_cast<char16_t>(high << 8 | low);
+  }
+  std::string out;
+  for (auto at = units.cbegin(); at != units.cend();) {
+    const auto first = at;
+    utf::code_point point = utf::utf_traits<char16_t>::decode(at, units.cend());
+    if (!utf::is_valid_codepoint(point)) {
+      point = 0xFFFD;  // It replaces only the lone surrogate.
+      at = first + 1;
     }
-    append_utf8(out, point);
+    utf::utf_traits<char>::encode(point, std::back_inserter(out));
   }
   return out;
 }
@@ -48,11 +34,9 @@ std::string from_utf16(std::string_view bytes, bool big) {
 /// Each line with its number until `visit` gives something else than 0, which is returned.
 template <class Visit>
 int visit_lines(std::string_view text, Visit visit) {
-  for (int number = 1; !text.empty(); ++number) {
-    const std::size_t end = std::min(text.find('\n'), text.size());
-    if (const int found = visit(text.substr(0, end), number); found != 0) return found;
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
+  int number = 0;
+  for (const std::string_view line : split(text, '\n'))
+    if (const int found = visit(line, ++number); found != 0) return found;
   return 0;
 }
 
@@ -101,26 +85,9 @@ std::string plain_text(std::string bytes) {
 }
 
 bool is_utf8(std::string_view text) {
-  while (!text.empty()) {
-    const auto first = static_cast<unsigned char>(text.front());
-    const std::size_t length = first < 0x80                    ? 1
-                               : first >= 0xC2 && first < 0xE0 ? 2
-                               : first >= 0xE0 && first < 0xF0 ? 3
-                               : first >= 0xF0 && first < 0xF5 ? 4
-                                                               : 0;
-    if (length == 0 || length > text.size()) return false;
-    const auto follows = [](char c) { return (static_cast<unsigned char>(c) & 0xC0) == 0x80; };
-    if (!std::ranges::all_of(text.substr(1, length - 1), follows)) return false;
-    text.remove_prefix(length);
-  }
+  for (auto at = text.begin(); at != text.end();)
+    if (!utf::is_valid_codepoint(utf::utf_traits<char>::decode(at, text.end()))) return false;
   return true;
-}
-
-std::string lower_case(std::string_view text) {
-  std::string out(text);
-  for (char& c : out)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return out;
 }
 
 int tabbed_line(std::string_view text) {

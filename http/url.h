@@ -14,8 +14,12 @@ namespace kraken::http {
 
 /// One path segment: '/' becomes %2F; ':' and '@' stay.  path_escape("a/b:c d+e%") is "a%2Fb:c%20d+e%25".
 std::string path_escape(std::string_view text);
+/// A whole path: it escapes each segment, and keeps the slashes.
+std::string segments_escape(std::string_view path);
 /// A query's key or value: everything but letters, digits and -_.~ ; a space becomes '+'.
 std::string query_escape(std::string_view text);
+/// Escapes everything but RFC 3986's unreserved characters and those in `except`, as AWS's signatures require.
+std::string strict_escape(std::string_view text, const char* except = "");
 
 /// kInvalidArgument for a '%' without two hexadecimal digits.
 Result<std::string> path_unescape(std::string_view text);

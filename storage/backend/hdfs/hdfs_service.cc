@@ -73,15 +73,7 @@ Error refusal(const http::ClientRequest& request, int status, std::string_view t
 }
 
 std::string target_of(const HdfsRequest& request, const std::string& username, const std::string& token) {
-  std::string target = "/webhdfs/v1";
-  std::string_view path = request.path;
-  while (!path.empty()) {
-    path.remove_prefix(1);  // a slash
-    const std::string_view part = path.substr(0, path.find('/'));
-    target += "/" + http::path_escape(part);
-    path.remove_prefix(part.size());
-  }
-  target += fmt::format("?op={}", request.operation);
+  std::string target = fmt::format("/webhdfs/v1{}?op={}", http::segments_escape(request.path), request.operation);
   // Beside a token a name would have to be the token's own.
   if (!token.empty()) {
     target += "&delegation=" + http::query_escape(token);

@@ -5,47 +5,22 @@
 #include <algorithm>
 #include <map>
 
+#include "http/url.h"
 #include "src/base/hex.h"
+#include "src/base/text.h"
 
 namespace kraken::backend::sigv4 {
 namespace {
 
 constexpr std::string_view kAlgorithm = "AWS4-HMAC-SHA256";
 
-/// All but RFC 3986's unreserved characters. http/url.h escapes less, as Go does, and S3 would compute another
-/// signature.
-void append_escaped(std::string& out, std::string_view text, bool keeps_slashes) {
-  for (const char c : text) {
-    const bool is_plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-                          std::string_view("-_.~").contains(c) || (c == '/' && keeps_slashes);
-    if (is_plain)
-      out += c;
-    else
-      fmt::format_to(std::back_inserter(out), "%{:02X}", static_cast<unsigned char>(c));
-  }
-}
-
-std::string escaped(std::string_view text) {
-  std::string out;
-  append_escaped(out, text, false);
-  return out;
-}
-
-std::string lower(std::string_view name) {
-  std::string out(name);
-  for (char& c : out)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return out;
-}
-
 }  // namespace
 
 std::string target_of(std::string_view path, Query query) {
-  std::string target;
-  append_escaped(target, path, true);
+  std::string target = http::strict_escape(path, "/");
   for (auto& [key, value] : query) {
-    key = escaped(key);
-    value = escaped(value);
+    key = http::strict_escape(key);
+    value = http::strict_escape(value);
   }
   std::ranges::sort(query);  // as they are escaped, by name first
   for (char before = '?'; const auto& [key, value] : query) {
@@ -64,7 +39,7 @@ http::Headers sign(const Request& request, const Credentials& credentials, std::
   if (!credentials.session_token.empty()) headers.set("x-amz-security-token", credentials.session_token);
 
   std::map<std::string, std::string> sorted{{"host", request.host}};
-  for (const http::Header& line : headers.all()) sorted[lower(line.name)] = line.value;
+  for (const http::Header& line : headers.all()) sorted[lower_case(line.name)] = line.value;
   std::string lines;
   std::string names;
   for (const auto& [name, value] : sorted) {

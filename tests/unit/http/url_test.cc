@@ -15,6 +15,8 @@ TEST(Url, EscapesAsGoDoes) {
   EXPECT_EQ("a+b%26c~-_.", query_escape("a b&c~-_."));
   EXPECT_EQ("%00%FF", path_escape(std::string_view("\0\xff", 2)));
   EXPECT_EQ("$&+=:@%3B%2C%3F", path_escape("$&+=:@;,?"));
+  EXPECT_EQ("/a:b//c%20d", segments_escape("/a:b//c d"));
+  EXPECT_EQ("a%20%2B%3A/~", strict_escape("a +:/~", "/"));
 }
 
 TEST(Url, UnescapesWhatItEscaped) {
@@ -23,6 +25,7 @@ TEST(Url, UnescapesWhatItEscaped) {
   EXPECT_EQ(all, path_unescape(path_escape(all)));
   EXPECT_EQ(all, query_unescape(query_escape(all)));
   for (const auto* bad : {"%", "a%1", "%zz", "%%41"}) EXPECT_FALSE(path_unescape(bad)) << bad;
+  EXPECT_EQ(path_unescape("%41%4z1").error().detail, "invalid URL escape \"%4z\"");
 }
 
 TEST(Url, AParameterIsDecodedAgainIfAnEscapeIsLeft) {
