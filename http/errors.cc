@@ -1,8 +1,8 @@
 #include "http/errors.h"
 
-#include <charconv>
-
 #include "src/base/abbreviate.h"
+#include "src/base/number.h"
+#include "src/base/text.h"
 
 namespace kraken::http {
 
@@ -22,9 +22,7 @@ Error with_refusal(Error error, const Headers& headers) {
 }
 
 std::uint32_t leading_number(std::string_view value) {
-  std::uint32_t number = 0;
-  std::from_chars(value.data(), value.data() + value.size(), number);
-  return number;
+  return parse_number<std::uint32_t>(leading_digits(value)).value_or(0);
 }
 
 int status_of(Code code) {
@@ -79,7 +77,7 @@ Code code_of(int status) {
 
 Error error_from(int status, std::string_view body, std::string_view what) {
   constexpr std::size_t kShown = 200;
-  while (!body.empty() && (body.back() == '\n' || body.back() == '\r')) body.remove_suffix(1);
+  body = trim_end(body, "\r\n");
   return Error{code_of(status), fmt::format("{}: HTTP {}: {}", what, status, body.empty() ? std::string(reason_of(status)) : abbreviate(body, kShown))};
 }
 

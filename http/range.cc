@@ -1,27 +1,19 @@
 #include "http/range.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "http/headers.h"
+#include "src/base/number.h"
+#include "src/base/text.h"
 
 namespace kraken::http {
 
 namespace {
 
-std::string_view trim(std::string_view text) {
-  while (!text.empty() && (text.front() == ' ' || text.front() == '\t')) text.remove_prefix(1);
-  while (!text.empty() && (text.back() == ' ' || text.back() == '\t')) text.remove_suffix(1);
-  return text;
-}
-
 /// Digits only, saturating: an end beyond 2^64 means "to the end" as well as any other that is too large.
 std::optional<std::uint64_t> number(std::string_view digits) {
-  if (digits.empty() || !std::all_of(digits.begin(), digits.end(), [](char c) { return c >= '0' && c <= '9'; }))
-    return std::nullopt;
-  std::uint64_t value = 0;
-  const auto [end, ec] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
-  return ec == std::errc{} ? value : UINT64_MAX;
+  if (digits.empty() || leading_digits(digits) != digits) return std::nullopt;
+  return parse_number<std::uint64_t>(digits).value_or(UINT64_MAX);
 }
 
 }  // namespace

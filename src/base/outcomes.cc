@@ -5,6 +5,7 @@
 
 #include "src/base/abbreviate.h"
 #include "src/base/printable.h"
+#include "src/base/text.h"
 
 namespace kraken {
 namespace {
@@ -20,11 +21,8 @@ using ErrorCounts = std::map<std::string, std::uint64_t>;
 /// Without the words that vary between requests: names, digests, addresses and amounts.
 std::string error_kind(std::string_view error) {
   std::string kind;
-  while (!error.empty()) {
-    const std::string_view word = error.substr(0, error.find(' '));
+  for (const std::string_view word : split(error, ' '))
     if (word.find_first_of("0123456789/") == std::string_view::npos && word.find(':') >= word.size() - 1) kind += word;
-    error.remove_prefix(std::min(error.size(), word.size() + 1));
-  }
   return kind;
 }
 

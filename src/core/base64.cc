@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "src/base/text.h"
+
 namespace kraken {
 
 std::string base64(std::string_view bytes) {
@@ -34,7 +36,7 @@ std::string base64url(std::string_view bytes) {
   std::string text = base64(bytes);
   std::ranges::replace(text, '+', '-');
   std::ranges::replace(text, '/', '_');
-  while (text.ends_with('=')) text.pop_back();
+  text.resize(trim_end(text, "=").size());
   return text;
 }
 

@@ -8,6 +8,7 @@
 
 #include "src/base/assert.h"
 #include "src/base/hex.h"
+#include "src/base/text.h"
 #include "src/core/digest.h"
 
 namespace kraken {
@@ -29,13 +30,10 @@ bool is_hex(std::string_view text, std::size_t length) {
 Result<JoinToken> JoinToken::parse(std::string_view text) {
   std::array<std::string_view, 4> parts;
   std::size_t count = 0;
-  for (std::string_view rest = text; count < parts.size(); ++count) {
-    const std::size_t dot = std::min(rest.find('.'), rest.size());
-    parts.at(count) = count + 1 < parts.size() ? rest.substr(0, dot) : rest;
-    rest.remove_prefix(std::min(dot + 1, rest.size()));
-  }
+  for (const std::string_view part : split(text, '.'))
+    if (++count <= parts.size()) parts.at(count - 1) = part;
   const auto& [version, authority, id, secret] = parts;
-  if (version != kVersion || !is_hex(authority, 64) || !is_hex(id, 16) || !is_hex(secret, 64))
+  if (count != parts.size() || version != kVersion || !is_hex(authority, 64) || !is_hex(id, 16) || !is_hex(secret, 64))
     return fail(Code::kInvalidArgument,
                 "malformed join token: expected K1 followed by three parts; copy the whole token printed by `kraken "
                 "cert token`");

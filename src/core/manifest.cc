@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "src/base/text.h"
 #include "src/core/json_shape.h"
 #include "src/core/manifest_json.h"
 
@@ -38,8 +39,7 @@ Result<Descriptor> parse_descriptor(const json& object, std::string_view where) 
 }
 
 Result<std::string> decide_media_type(const json& document, std::string_view content_type) {
-  std::string from_header(content_type.substr(0, content_type.find(';')));
-  while (!from_header.empty() && from_header.back() == ' ') from_header.pop_back();
+  std::string from_header(trim_end(content_type.substr(0, content_type.find(';')), " "));
   std::string from_body;
   if (const auto type = document.find("mediaType"); type != document.end() && type->is_string()) from_body = type->get<std::string>();
   if (!from_body.empty() && Manifest::known(from_header) && from_header != from_body) {

@@ -1,7 +1,9 @@
 #include "src/core/tag_version.h"
 
 #include <algorithm>
-#include <charconv>
+
+#include "src/base/number.h"
+#include "src/base/text.h"
 
 namespace kraken {
 namespace {
@@ -11,12 +13,13 @@ constexpr std::size_t kClusterDigits = 32;
 std::string text_of(const PushStamp& stamp) { return fmt::format("{}.{}", stamp.time_ms, stamp.cluster); }
 
 Result<PushStamp> parse_stamp(std::string_view text) {
-  PushStamp stamp;
-  const auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), stamp.time_ms);
-  const std::string_view rest = text.substr(static_cast<std::size_t>(end - text.data()));
-  if (ec != std::errc() || !rest.starts_with('.') || !is_cluster_id(rest.substr(1)))
+  const std::size_t dot = text.find('.');
+  const auto time_ms = parse_number<decltype(PushStamp::time_ms)>(text.substr(0, dot));
+  if (!time_ms || dot == std::string_view::npos || !is_cluster_id(text.substr(dot + 1)))
     return fail(Code::kInvalidArgument, "invalid tag version \"{:.64}\": expected <milliseconds>.<cluster id>", text);
-  stamp.cluster = rest.substr(1);
+  PushStamp stamp;
+  stamp.time_ms = *time_ms;
+  stamp.cluster = text.substr(dot + 1);
   return stamp;
 }
 
@@ -58,12 +61,9 @@ std::string TagVersion::str() const {
 
 Result<TagVersion> TagVersion::parse(std::string_view text) {
   TagVersion version;
-  const std::size_t first_end = text.find(',');
-  KR_TRY(version.push, parse_stamp(text.substr(0, first_end)));
-  while (first_end != std::string_view::npos && text.contains(',')) {
-    text.remove_prefix(text.find(',') + 1);
-    while (text.starts_with(' ')) text.remove_prefix(1);
-    KR_TRY(const PushStamp stamp, parse_stamp(text.substr(0, text.find(','))));
+  KR_TRY(version.push, parse_stamp(text.substr(0, text.find(','))));
+  for (const std::string_view part : split(text, ',') | std::views::drop(1)) {
+    KR_TRY(const PushStamp stamp, parse_stamp(trim_start(part, " ")));
     if (stamp.cluster != version.push.cluster) add(version.seen, stamp);
     if (version.seen.size() > kSeenMax)
       return fail(Code::kInvalidArgument, "the tag version lists more than {} clusters", kSeenMax);

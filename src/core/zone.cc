@@ -1,8 +1,8 @@
 #include "src/core/zone.h"
 
-#include <cctype>
 #include <string>
 
+#include "src/base/text.h"
 #include "src/core/digest.h"
 
 namespace kraken {
@@ -15,8 +15,7 @@ constexpr std::size_t kZoneBytes = 4;
 
 PeerId in_zone(const PeerId& id, std::string_view zone) {
   if (zone.empty()) return id;
-  std::string name(zone);
-  for (char& letter : name) letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
+  const std::string name = lower_case(zone);
   std::string raw(kZoneMark);
   raw += Digest::of(name).raw().substr(0, kZoneBytes);
   raw += id.raw().substr(raw.size());

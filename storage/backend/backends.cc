@@ -11,6 +11,7 @@
 #include "config/registry_name.h"
 #include "http/client.h"
 #include "src/base/log.h"
+#include "src/base/text.h"
 #include "storage/backend/circuit_breaker.h"
 #include "storage/backend/deferred.h"
 #include "storage/backend/factory.h"
@@ -94,7 +95,7 @@ net::Task<Digest> Place::link(std::string key) const {
 net::Task<LinkValue> Place::read_link(std::string key) const {
   constexpr std::size_t kLinkBytesMax = 256;
   KR_CO_TRY(std::string link, co_await backend->read_small(key, kLinkBytesMax));
-  while (link.ends_with('\n') || link.ends_with('\r') || link.ends_with(' ')) link.pop_back();
+  link.resize(trim_end(link, " \r\n").size());
   const bool is_confirmed = !link.ends_with(Registry::kUnconfirmed);
   if (!is_confirmed) link.resize(link.size() - Registry::kUnconfirmed.size());
   auto digest = Digest::parse(link);

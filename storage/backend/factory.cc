@@ -7,6 +7,7 @@
 #include "config/connection_string.h"
 #include "http/host_line.h"
 #include "src/base/secret.h"
+#include "src/base/text.h"
 #include "src/net/dial.h"
 #include "storage/backend/gcs/gcs.h"
 #include "storage/backend/hdfs/hdfs.h"
@@ -299,8 +300,7 @@ std::string canonical_host(std::string_view address) {
   if (const auto scheme = address.find("://"); scheme != std::string_view::npos) address.remove_prefix(scheme + 3);
   address = address.substr(0, address.find('/'));
   if (address.ends_with(":443")) address.remove_suffix(4);
-  std::string host(address);
-  for (char& c : host) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  const std::string host = lower_case(address);
   return host == "index.docker.io" || host == "registry-1.docker.io" ? "docker.io" : host;
 }
 

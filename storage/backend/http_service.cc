@@ -1,11 +1,12 @@
 #include "storage/backend/http_service.h"
 
 #include <algorithm>
-#include <charconv>
 #include <vector>
 
 #include "http/errors.h"
 #include "src/base/backoff.h"
+#include "src/base/number.h"
+#include "src/base/text.h"
 #include "storage/backend/dates.h"
 #include "storage/backend/pauses.h"
 
@@ -73,7 +74,10 @@ std::uint32_t seconds_to_wait(const http::ClientResponse& response) {
 bool parse_content_range(std::string_view text, std::uint64_t& first, std::uint64_t& last, std::uint64_t& total) {
   const auto read_after = [text](char mark, std::uint64_t& number) {
     const std::size_t at = text.find(mark);
-    return at != std::string_view::npos && std::from_chars(text.begin() + at + 1, text.end(), number).ec == std::errc();
+    if (at == std::string_view::npos) return false;
+    const auto parsed = parse_number<std::uint64_t>(leading_digits(text.substr(at + 1)));
+    number = parsed.value_or(0);
+    return parsed.has_value();
   };
   if (!read_after(' ', first) || !read_after('-', last) || first > last || last == UINT64_MAX) return false;
   if (!read_after('/', total)) total = last + 1;
@@ -109,8 +113,8 @@ Error as_refusal(Error error, const http::ClientResponse& response) {
 net::Task<http::ClientResponse> accepted(http::ClientResponse response, std::string host) {
   if (response.status / 100 == 2) co_return std::move(response);
   const auto text = co_await response.read_all(kErrorBytesMax);
-  std::string_view said = text ? std::string_view(*text).substr(0, kErrorShown) : std::string_view();
-  while (said.ends_with('\n') || said.ends_with('\r')) said.remove_suffix(1);
+  const std::string_view said =
+      text ? trim_end(std::string_view(*text).substr(0, kErrorShown), "\r\n") : std::string_view();
   std::string detail = fmt::format("{} returned HTTP {}{}{}", host, response.status, said.empty() ? "" : ": ", said);
   // Another Kraken cluster adds a warning to a 404 that it could not confirm.
   const bool is_unsure = response.status == 404 && response.headers.first("Warning").contains(" kraken ");

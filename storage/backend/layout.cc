@@ -2,11 +2,12 @@
 
 #include <fmt/format.h>
 
+#include "src/base/text.h"
+
 namespace kraken::backend {
 
 Layout::Layout(Names names, std::string_view root) : names_(names) {
-  while (root.starts_with('/')) root.remove_prefix(1);
-  while (root.ends_with('/')) root.remove_suffix(1);
+  root = trim(root, "/");
   if (!root.empty()) root_ = std::string(root) + "/";
 }
 

@@ -4,6 +4,7 @@
 
 #include "config/host.h"
 #include "http/errors.h"
+#include "src/base/text.h"
 #include "src/net/dial.h"
 
 namespace kraken::client {
@@ -53,7 +54,7 @@ Error error_of(int status, std::string_view body, std::string_view what) {
   }
   // A node says in one line what it waits for, with the remedy at the end.
   constexpr std::size_t kLineBytesMax = 1000;
-  const std::string_view line = body.substr(0, body.find_last_not_of("\r\n") + 1);
+  const std::string_view line = trim_end(body, "\r\n");
   if (status == 503 && !line.empty() && line.size() <= kLineBytesMax && !line.contains('\n'))
     return {Code::kUnavailable, fmt::format("{}: HTTP 503: {}", what, line)};
   Error error = http::error_from(status, body, what);
@@ -65,7 +66,7 @@ Result<Target> parse_target(std::string_view text, std::uint16_t default_port) {
   const Scheme scheme = take_scheme(text);
   if (text.contains('@'))
     return fail(Code::kInvalidArgument, "an address cannot have a user or password; use `kraken login`");
-  while (text.ends_with("/")) text.remove_suffix(1);
+  text = trim_end(text, "/");
   if (text.empty()) return fail(Code::kInvalidArgument, "the host is empty");
   const bool has_port = text.starts_with("[")
                             ? text.find("]:") != std::string_view::npos

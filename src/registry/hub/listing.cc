@@ -1,8 +1,9 @@
 #include "src/registry/hub/listing.h"
 
 #include <algorithm>
-#include <charconv>
 
+#include "src/base/number.h"
+#include "src/base/text.h"
 #include "src/registry/hub/names.h"
 
 namespace kraken::hub {
@@ -27,12 +28,12 @@ Result<std::vector<artifact::File>> parse_listing(std::string_view text) {
   std::vector<artifact::File> files;
   while (!text.empty()) {
     const std::string_view hash = take(' ');
-    const std::string_view size = take(' ');
+    const auto size = parse_number<std::uint64_t>(leading_digits(take(' ')));
     artifact::File file{std::string(take('\n'))};
     KR_CHECK(artifact::check_path(file.path));
-    if (std::from_chars(size.begin(), size.end(), file.bytes).ec != std::errc() ||
-        (!files.empty() && files.back().path >= file.path))
+    if (!size || (!files.empty() && files.back().path >= file.path))
       return fail(Code::kInvalidArgument, "line {} of the list of files is invalid", files.size() + 1);
+    file.bytes = *size;
     if (is_commit(hash)) {
       file.git_hash = hash;
     } else {

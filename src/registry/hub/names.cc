@@ -1,10 +1,11 @@
 #include "src/registry/hub/names.h"
 
 #include <algorithm>
-#include <charconv>
 #include <ranges>
 
 #include "src/base/hex.h"
+#include "src/base/number.h"
+#include "src/base/text.h"
 
 namespace kraken::hub {
 namespace {
@@ -17,11 +18,8 @@ std::string escaped(std::string_view text) { return std::string(kEscape) + to_he
 std::string unescaped(std::string_view text) {
   if (!text.starts_with(kEscape)) return std::string(text);
   std::string plain;
-  for (text.remove_prefix(kEscape.size()); text.size() >= 2; text.remove_prefix(2)) {
-    unsigned char byte = 0;
-    std::from_chars(text.data(), text.data() + 2, byte, 16);
-    plain += static_cast<char>(byte);
-  }
+  for (text.remove_prefix(kEscape.size()); text.size() >= 2; text.remove_prefix(2))
+    plain += static_cast<char>(parse_number<std::uint8_t>(text.substr(0, 2), 16).value_or(0));
   return plain;
 }
 
@@ -31,9 +29,8 @@ bool is_dots(std::string_view text) { return text.find_first_not_of('.') == std:
 
 Result<Repository> repository_of(std::string_view path) {
   std::string repository;
-  for (const auto part : std::views::split(path, '/')) {
-    std::string name(part.begin(), part.end());
-    for (char& c : name) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  for (const std::string_view part : split(path, '/')) {
+    const std::string name = lower_case(part);
     repository += (repository.empty() ? "" : "/") + (Repository::parse(name) ? name : escaped(name));
   }
   return Repository::parse(repository);

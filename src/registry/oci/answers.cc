@@ -1,10 +1,10 @@
 #include "src/registry/oci/answers.h"
 
-#include <charconv>
 #include <nlohmann/json.hpp>
 
 #include "http/errors.h"
 #include "src/base/human.h"
+#include "src/base/number.h"
 #include "src/registry/oci/registry.h"
 
 namespace kraken::registry {
@@ -147,18 +147,15 @@ std::optional<Staleness> stale_headers(const http::Headers& headers) {
   const auto cut = text.find(kIndex);
   if (cut == std::string_view::npos) return std::nullopt;
   const std::string_view age = text.substr(0, cut);
-  const std::string_view index = text.substr(cut + kIndex.size());
+  const auto index = parse_number<std::uint64_t>(text.substr(cut + kIndex.size()));
   Staleness stale;
   stale.is_backends = headers.first("Warning") == kBackendWarning;
-  const auto parsed = [](std::string_view from, auto& into) {
-    const auto [end, ec] = std::from_chars(from.data(), from.data() + from.size(), into);
-    return ec == std::errc{} && end == from.data() + from.size();
-  };
-  if (!parsed(index, stale.index)) return std::nullopt;
+  if (!index) return std::nullopt;
+  stale.index = *index;
   if (age == "unknown") return stale;
-  double seconds = 0;
+  const double seconds = parse_number<double>(age).value_or(-1.0);
   // A hundred years: beyond, it is no age, and would not fit.
-  if (!parsed(age, seconds) || !(seconds >= 0 && seconds < 3.2e9)) return std::nullopt;
+  if (seconds < 0 || seconds >= 3.2e9) return std::nullopt;
   stale.age = std::chrono::duration_cast<Duration>(std::chrono::duration<double>(seconds));
   return stale;
 }

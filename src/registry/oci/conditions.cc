@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "src/base/text.h"
 #include "src/registry/oci/handlers.h"
 
 namespace kraken::registry {
@@ -10,17 +11,13 @@ namespace {
 /// whatever a proxy in between did to its form.
 std::vector<std::string> entity_tags(std::string_view header) {
   std::vector<std::string> tags;
-  while (true) {
-    const auto comma = header.find(',');
-    auto item = header.substr(0, comma);
-    while (item.starts_with(' ') || item.starts_with('\t')) item.remove_prefix(1);
-    while (item.ends_with(' ') || item.ends_with('\t')) item.remove_suffix(1);
+  for (std::string_view item : split(header, ',')) {
+    item = trim(item);
     if (item.starts_with("W/")) item.remove_prefix(2);
     if (item.size() >= 2 && item.front() == '"' && item.back() == '"') item = item.substr(1, item.size() - 2);
     if (!item.empty()) tags.emplace_back(item);
-    if (comma == std::string_view::npos) return tags;
-    header.remove_prefix(comma + 1);
   }
+  return tags;
 }
 
 bool names(const std::vector<std::string>& tags, const std::optional<TagValue>& value) {

@@ -3,6 +3,7 @@
 
 #include "http/request_info.h"
 #include "http/url.h"
+#include "src/base/text.h"
 #include "src/core/json_shape.h"
 #include "src/core/manifest_json.h"
 #include "src/registry/oci/handlers.h"
@@ -23,9 +24,7 @@ http::Headers manifest_headers(const Repository& repository, const DigestName& d
 
 /// "application/json; charset=utf-8" -> "application/json".
 std::string media_type_of(std::string_view content_type) {
-  auto text = content_type.substr(0, content_type.find(';'));
-  while (text.ends_with(' ')) text.remove_suffix(1);
-  return std::string(text);
+  return std::string(trim_end(content_type.substr(0, content_type.find(';')), " "));
 }
 
 http::Answer references_missing(const std::vector<DigestName>& missing, const std::string& why) {

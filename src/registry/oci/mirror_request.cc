@@ -1,6 +1,6 @@
 #include "src/registry/oci/mirror_request.h"
 
-#include <cctype>
+#include "src/base/text.h"
 
 namespace kraken::registry {
 namespace {
@@ -23,7 +23,7 @@ bool is_for_docker_hub(const http::Operation& request) {
 
 std::string mirror_path(std::string host, bool resolves_tags) {
   if (const auto colon = host.rfind(':'); colon != std::string::npos) host.replace(colon, 1, kPortSeparator);
-  for (char& c : host) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  host = lower_case(host);
   return std::string(resolves_tags ? kMirrorPath : kDigestsPath) + (Repository::parse(host) ? host : "any");
 }
 

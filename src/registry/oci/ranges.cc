@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "src/base/text.h"
 #include "src/registry/oci/handlers.h"
 
 namespace kraken::registry {
@@ -13,16 +14,11 @@ constexpr int kRangesMax = 1024;  // podman asks for all files of a layer that i
 Result<std::vector<http::Range>> parse_ranges(std::string_view header, std::uint64_t size) {
   const std::vector<http::Range> whole;
   const auto unit = header.substr(0, header.find('=') + 1);
-  auto rest = header.substr(unit.size());
   std::vector<http::Range> ranges;
   std::optional<Error> behind_the_end;
   int asked = 0;
-  for (bool last = false; !last;) {
-    const auto comma = rest.find(',');
-    last = comma == std::string_view::npos;
-    const auto spec = rest.substr(0, comma);
-    if (!last) rest.remove_prefix(comma + 1);
-    if (spec.find_first_not_of(" \t") == std::string_view::npos) continue;
+  for (const std::string_view spec : split(header.substr(unit.size()), ',')) {
+    if (trim(spec).empty()) continue;
     if (++asked > kRangesMax) return whole;
     const auto range = http::parse_range(std::string(unit).append(spec), size);
     if (!range) {

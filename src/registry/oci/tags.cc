@@ -1,9 +1,10 @@
 #include <algorithm>
-#include <charconv>
 #include <nlohmann/json.hpp>
 
 #include "http/rules.h"
 #include "http/url.h"
+#include "src/base/number.h"
+#include "src/base/text.h"
 #include "src/registry/oci/handlers.h"
 
 namespace kraken::registry {
@@ -21,12 +22,9 @@ Result<PageRequest> parse_page(const http::RequestHead& request) {
   PageRequest page;
   page.last = request.query("last").value_or("");
   if (const auto n = request.query("n"); n) {
-    std::uint64_t count = 0;
-    const auto [end, ec] = std::from_chars(n->data(), n->data() + n->size(), count);
+    if (n->empty() || leading_digits(*n) != *n) return fail(Code::kInvalidArgument, "invalid n={}: expected a page size from 0 to {}", *n, kPageMax);
     // Digits that overflow are a number too large to matter: clamped like any other.
-    const bool digits = !n->empty() && std::ranges::all_of(*n, [](char c) { return c >= '0' && c <= '9'; });
-    if (!digits) return fail(Code::kInvalidArgument, "invalid n={}: expected a page size from 0 to {}", *n, kPageMax);
-    page.count = ec == std::errc::result_out_of_range ? kPageMax : std::min<std::uint64_t>(count, kPageMax);
+    page.count = std::min<std::uint64_t>(parse_number<std::uint64_t>(*n).value_or(UINT64_MAX), kPageMax);
   }
   return page;
 }

@@ -1,6 +1,6 @@
-#include <charconv>
 
 #include "http/forwarded.h"
+#include "src/base/number.h"
 #include "src/registry/oci/endpoint.h"
 #include "src/registry/oci/ollama.h"
 
@@ -35,11 +35,6 @@ struct Chunk {
   std::optional<std::uint64_t> length;
 };
 
-bool parse_number(std::string_view text, std::uint64_t& number) {
-  const auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return ec == std::errc{} && end == text.data() + text.size() && !text.empty();
-}
-
 /// The Content-Range of a chunk: "<first>-<last>", both included (distribution-spec "Pushing a blob in chunks"); "bytes
 /// " in front and "/<total>" behind are let pass. docker sends none.
 Result<Chunk> parse_chunk(const http::RequestHead& request) {
@@ -50,12 +45,11 @@ Result<Chunk> parse_chunk(const http::RequestHead& request) {
   if (text.starts_with("bytes ") || text.starts_with("bytes=")) text.remove_prefix(6);
   text = text.substr(0, text.find('/'));
   const auto dash = text.find('-');
-  std::uint64_t first = 0;
-  std::uint64_t last = 0;
-  if (dash == std::string_view::npos || !parse_number(text.substr(0, dash), first) ||
-      !parse_number(text.substr(dash + 1), last) || last < first || last - first == UINT64_MAX)
+  const auto first = parse_number<std::uint64_t>(text.substr(0, dash));
+  const auto last = parse_number<std::uint64_t>(text.substr(dash + 1));
+  if (dash == std::string_view::npos || !first || !last || *last < *first || *last - *first == UINT64_MAX)
     return fail(Code::kInvalidArgument, "invalid Content-Range '{}': expected <first byte>-<last byte>", whole);
-  const std::uint64_t length = last - first + 1;
+  const std::uint64_t length = *last - *first + 1;
   if (request.content_length && *request.content_length != length)
     return fail(Code::kInvalidArgument, "Content-Range '{}' covers {} bytes, but Content-Length is {}", whole, length,
                 *request.content_length);

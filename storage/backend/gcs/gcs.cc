@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "src/base/file.h"
+#include "src/base/text.h"
 #include "src/net/listen.h"
 #include "src/net/tls.h"
 #include "storage/backend/gcs/gcs_upload.h"
@@ -67,9 +68,7 @@ Result<Gcs::Options> Gcs::options_of(const config::GcsBackend& settings, const c
                 "missing credentials; set `access_file` to a service account key, or set `credentials: instance` to "
                 "use this host's service account");
   }
-  std::string_view root = settings.root_directory;
-  root.remove_prefix(std::min(root.find_first_not_of('/'), root.size()));
-  while (root.ends_with('/')) root.remove_suffix(1);
+  const std::string_view root = trim(settings.root_directory, "/");
   if (!root.empty()) options.root = std::string(root) + "/";
   if (settings.key_style == "docker") options.key_style = KeyStyle::kDocker;
   if (settings.key_style == "kraken") options.key_style = KeyStyle::kKraken;

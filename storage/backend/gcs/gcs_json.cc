@@ -1,8 +1,8 @@
 #include "storage/backend/gcs/gcs_json.h"
 
-#include <charconv>
 #include <nlohmann/json.hpp>
 
+#include "src/base/number.h"
 #include "src/core/base64.h"
 
 namespace kraken::backend::gcs_json {
@@ -28,12 +28,9 @@ std::string text_at(const json& value, const char* name) {
 
 /// The service writes numbers of 64 bits as text.
 Result<std::uint64_t> number_at(const json& value, const char* name) {
-  const std::string digits = text_at(value, name);
-  std::uint64_t number = 0;
-  const auto [end, ec] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-  if (digits.empty() || ec != std::errc() || end != digits.data() + digits.size())
-    return fail(Code::kProtocol, "the response has no valid {} for the object", name);
-  return number;
+  const auto number = parse_number<std::uint64_t>(text_at(value, name));
+  if (!number) return fail(Code::kProtocol, "the response has no valid {} for the object", name);
+  return *number;
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "src/base/text.h"
 #include "storage/backend/backend.h"
 #include "storage/backend/gcs/gcs_json.h"
 #include "storage/backend/http_service.h"
@@ -128,8 +129,7 @@ Error GcsService::refusal(const GcsRequest& request, int status, std::string_vie
   // No other text than the service's own message: a page of some proxy may repeat the target, and a session's target is
   // as good as a login.
   const auto said = gcs_json::parse_refusal(text);
-  std::string message = said ? said->message : "";
-  while (message.ends_with('.')) message.pop_back();
+  const std::string_view message = said ? trim_end(said->message, ".") : std::string_view();
   const std::string what = fmt::format("{} of {}/{}: HTTP {}{}{:.{}}", http::name_of(request.method), access_.bucket,
                                        request.name, status, message.empty() ? "" : ": ", message, kMessageShown);
   // Of an upload that begins, and of a list, only the bucket can be missing.

@@ -1,9 +1,9 @@
 #include "storage/backend/gcs/gcs_upload.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "src/base/file.h"
+#include "src/base/number.h"
 #include "src/base/rng.h"
 #include "src/core/md5.h"
 #include "src/net/file_pool.h"
@@ -44,16 +44,14 @@ Result<Progress> progress_of(const WholeAnswer& answer, const Session& session) 
     KR_CHECK(check_complete(answer, session.name, session.file.digest));
     return Progress{.is_complete = true, .kept = session.file.bytes};
   }
-  std::string_view range = answer.headers.first("Range");
+  const std::string_view range = answer.headers.first("Range");
   if (range.empty()) return Progress{};
   constexpr std::string_view kBefore = "bytes=0-";
-  std::uint64_t last = 0;
-  const bool is_range = range.starts_with(kBefore);
-  if (is_range) range.remove_prefix(kBefore.size());
-  const auto [end, ec] = std::from_chars(range.data(), range.data() + range.size(), last);
-  if (!is_range || ec != std::errc() || end != range.data() + range.size() || last >= session.file.bytes)
+  const auto last =
+      range.starts_with(kBefore) ? parse_number<std::uint64_t>(range.substr(kBefore.size())) : std::nullopt;
+  if (!last || *last >= session.file.bytes)
     return fail(Code::kProtocol, "{}: the server returned an invalid Range for the resumable upload", session.name);
-  return Progress{.is_complete = false, .kept = last + 1};
+  return Progress{.is_complete = false, .kept = *last + 1};
 }
 
 net::Task<Progress> put(const Session& session, std::uint64_t from, std::uint64_t bytes) {

@@ -4,6 +4,7 @@
 
 #include "src/base/log.h"
 #include "src/base/rng.h"
+#include "src/base/text.h"
 #include "src/net/dial.h"
 #include "src/net/tls.h"
 #include "storage/backend/http_service.h"
@@ -53,11 +54,7 @@ class Counted final : public Download {
 }  // namespace
 
 Result<Hdfs::Options> Hdfs::options_of(const config::HdfsBackend& settings) {
-  const auto bare = [](std::string_view path) {
-    while (path.starts_with('/')) path.remove_prefix(1);
-    while (path.ends_with('/')) path.remove_suffix(1);
-    return std::string(path);
-  };
+  const auto bare = [](std::string_view path) { return std::string(trim(path, "/")); };
   Options out;
   for (const std::string& text : settings.namenodes) {
     KR_TRY(auto namenode, net::parse_host_port(text));
@@ -81,7 +78,7 @@ Hdfs::Hdfs(http::Client& client, net::FilePool& files, Options options, const Cl
 
 std::string Hdfs::path_of(std::string_view key) const {
   std::string path = fmt::format("{}/{}", options_.root, key);
-  while (path.size() > 1 && path.ends_with('/')) path.pop_back();
+  path.resize(std::max<std::size_t>(trim_end(path, "/").size(), 1));
   return path;
 }
 

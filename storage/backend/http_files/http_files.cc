@@ -1,7 +1,6 @@
 #include "storage/backend/http_files/http_files.h"
 
-#include <charconv>
-
+#include "src/base/number.h"
 #include "storage/backend/http_service.h"
 
 namespace kraken::backend {
@@ -14,11 +13,7 @@ constexpr int kNotSatisfiable = 416;
 std::optional<std::uint64_t> size_in(std::string_view content_range) {
   const std::size_t slash = content_range.find('/');
   if (slash == std::string_view::npos) return std::nullopt;
-  const std::string_view text = content_range.substr(slash + 1);
-  std::uint64_t size = 0;
-  const auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), size);
-  if (ec != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return size;
+  return parse_number<std::uint64_t>(content_range.substr(slash + 1));
 }
 
 std::unexpected<Error> only_read() { return fail(Code::kUnsupported, "the http backend is read-only"); }

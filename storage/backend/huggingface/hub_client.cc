@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <ranges>
 
+#include "src/base/text.h"
 #include "src/core/json_shape.h"
 #include "src/core/json_text.h"
 #include "storage/backend/http_service.h"
@@ -70,7 +71,7 @@ http::ClientRequest HubClient::request_for(std::string target) const {
   request.host = host;
   request.port = port;
   request.tls = scheme == "https" ? options_.tls : nullptr;
-  request.target = root.substr(0, root.find_last_not_of('/') + 1) + target;
+  request.target = std::string(trim_end(root, "/")) + target;
   request.timeout = std::chrono::seconds(30);
   return request;
 }

@@ -1,9 +1,10 @@
 #include "storage/backend/redis/redis.h"
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 #include <utility>
+
+#include "src/base/number.h"
 
 namespace kraken::backend {
 namespace {
@@ -19,18 +20,11 @@ std::string part_key(std::string_view key, std::uint64_t part_bytes, std::uint64
   return fmt::format("{}:{}:{}", key, part_bytes, part);
 }
 
-std::optional<std::uint64_t> number_in(std::string_view text) {
-  std::uint64_t number = 0;
-  const auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (ec != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
 /// No object's own key ends in two numbers: a repository and a tag have no colon in them.
 bool is_part(std::string_view key) {
   for (int i = 0; i < 2; ++i) {
     const std::size_t colon = key.rfind(':');
-    if (colon == std::string_view::npos || !number_in(key.substr(colon + 1))) return false;
+    if (colon == std::string_view::npos || !parse_number<std::uint64_t>(key.substr(colon + 1))) return false;
     key = key.substr(0, colon);
   }
   return true;
@@ -138,8 +132,8 @@ net::Task<Redis::Stored> Redis::look(std::string key) {
 net::Task<Redis::Stored> Redis::read_index(std::string key) {
   KR_CO_TRY(const Reply reply, co_await ask({"HMGET", key, "size", "part_size", "sha256"}));
   if (reply.items.size() != 3) co_return fail(Code::kProtocol, "redis: HMGET of {} did not return three values", key);
-  const auto bytes = number_in(reply.items[0].text);
-  const auto part_bytes = number_in(reply.items[1].text);
+  const auto bytes = parse_number<std::uint64_t>(reply.items[0].text);
+  const auto part_bytes = parse_number<std::uint64_t>(reply.items[1].text);
   Stored stored{.bytes = bytes.value_or(0), .part_bytes = part_bytes.value_or(0)};
   const bool is_index = stored.bytes > 0 && stored.part_bytes > 0 && stored.part_bytes <= resp::kStringBytesMax &&
                         (stored.bytes - 1) / stored.part_bytes < kPartsMax;

@@ -1,9 +1,9 @@
 #include "storage/backend/redis/redis_cluster.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
+#include "src/base/number.h"
 #include "src/net/deadline.h"
 #include "storage/backend/backend.h"
 
@@ -122,16 +122,13 @@ void SlotMap::move(std::uint16_t slot, net::HostPort to) {
 
 Result<Redirect> Redirect::parse(std::string_view text, const net::HostPort& asked) {
   const std::string_view rest = text.substr(std::min(text.size(), first_word(text).size() + 1));
-  const std::string_view slot = first_word(rest);
-  const std::string_view where = rest.substr(std::min(rest.size(), slot.size() + 1));
+  const std::string_view digits = first_word(rest);
+  const std::string_view where = rest.substr(std::min(rest.size(), digits.size() + 1));
   const std::size_t colon = where.rfind(':');  // an IPv6 address stands there without brackets
   Redirect out;
-  const auto number = [](std::string_view digits, std::uint16_t& into) {
-    const auto [end, ec] = std::from_chars(digits.data(), digits.data() + digits.size(), into);
-    return ec == std::errc() && end == digits.data() + digits.size();
-  };
-  if (colon == std::string_view::npos || !number(slot, out.slot) || out.slot >= kRedisSlots ||
-      !number(where.substr(colon + 1), out.to.port) || out.to.port == 0)
+  out.slot = parse_number<std::uint16_t>(digits).value_or(UINT16_MAX);
+  out.to.port = parse_number<std::uint16_t>(where.substr(colon + 1)).value_or(0);
+  if (colon == std::string_view::npos || out.slot >= kRedisSlots || out.to.port == 0)
     return fail(Code::kProtocol, "redis {}:{}: malformed redirect \"{}\"", asked.host, asked.port, text);
   out.to.host = colon == 0 ? asked.host : std::string(where.substr(0, colon));
   return out;

@@ -1,8 +1,9 @@
 #include "storage/backend/redis/resp.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
+
+#include "src/base/number.h"
 
 namespace kraken::backend::resp {
 namespace {
@@ -61,13 +62,11 @@ Result<> Parser::take_line() {
     add({.kind = type == '+' ? Reply::Kind::kText : Reply::Kind::kError, .text = std::move(text)});
     return {};
   }
-  std::int64_t number = 0;
-  const auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), number);
-  const bool is_number = ec == std::errc() && end == text.data() + text.size();
-  if (!is_number || (type != ':' && type != '$' && type != '*')) return fail(Code::kProtocol, "the reply is not RESP");
-  if (type == '$') return begin_string(number);
-  if (type == '*') return begin_list(number);
-  add({.kind = Reply::Kind::kNumber, .number = number});
+  const auto number = parse_number<std::int64_t>(text);
+  if (!number || (type != ':' && type != '$' && type != '*')) return fail(Code::kProtocol, "the reply is not RESP");
+  if (type == '$') return begin_string(*number);
+  if (type == '*') return begin_list(*number);
+  add({.kind = Reply::Kind::kNumber, .number = *number});
   return {};
 }
 

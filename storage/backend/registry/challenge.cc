@@ -1,7 +1,8 @@
 #include "storage/backend/registry/challenge.h"
 
 #include <algorithm>
-#include <cctype>
+
+#include "src/base/text.h"
 
 namespace kraken::backend {
 namespace {
@@ -31,8 +32,8 @@ class Reader {
     if (!skip('"')) return std::nullopt;
     return out;
   }
-  void space() { left_.remove_prefix(std::min(left_.find_first_not_of(" \t"), left_.size())); }
-  void commas() { left_.remove_prefix(std::min(left_.find_first_not_of(" \t,"), left_.size())); }
+  void space() { left_ = trim_start(left_, kSpaceOrTab); }
+  void commas() { left_ = trim_start(left_, " \t,"); }
   bool skip(char c) {
     if (!left_.starts_with(c)) return false;
     left_.remove_prefix(1);
@@ -48,11 +49,6 @@ class Reader {
   }
   std::string_view left_;
 };
-
-std::string lower(std::string text) {
-  std::ranges::transform(text, text.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  return text;
-}
 
 }  // namespace
 
@@ -70,13 +66,13 @@ std::vector<Challenge> parse_challenges(std::string_view header) {
     if (word.empty()) break;
     reader.space();
     if (!reader.skip('=')) {
-      out.push_back({.scheme = lower(std::move(word)), .values = {}});
+      out.push_back({.scheme = lower_case(word), .values = {}});
       continue;
     }
     reader.space();
     auto value = reader.value();
     if (!value || out.empty()) break;
-    out.back().values.try_emplace(lower(std::move(word)), *std::move(value));
+    out.back().values.try_emplace(lower_case(word), *std::move(value));
   }
   return out;
 }

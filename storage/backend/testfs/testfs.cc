@@ -1,10 +1,11 @@
 #include "storage/backend/testfs/testfs.h"
 
 #include <algorithm>
-#include <charconv>
 #include <nlohmann/json.hpp>
 
 #include "http/url.h"
+#include "src/base/number.h"
+#include "src/base/text.h"
 
 namespace kraken::backend {
 namespace {
@@ -14,13 +15,7 @@ constexpr std::size_t kKeysMax = 200'000;
 
 /// "/files/<key>", each part escaped and the slashes left.
 std::string target_of(std::string_view folder, std::string_view key) {
-  std::string target = "/" + std::string(folder);
-  for (;;) {
-    const std::size_t slash = key.find('/');
-    target += "/" + http::path_escape(key.substr(0, slash));
-    if (slash == std::string_view::npos) return target;
-    key.remove_prefix(slash + 1);
-  }
+  return fmt::format("/{}/{}", folder, http::segments_escape(key));
 }
 
 http::ClientRequest request_of(http::Method method, std::string target) {
@@ -35,12 +30,12 @@ http::ClientRequest request_of(http::Method method, std::string target) {
 net::Task<Object> TestFs::stat(std::string key) {
   auto request = request_of(http::Method::kHead, target_of("files", key));
   KR_CO_TRY(const auto response, co_await service_.ask(std::move(request)));
-  const std::string_view size = response.headers.first("Size");
-  Object object;
-  const auto [end, ec] = std::from_chars(size.data(), size.data() + size.size(), object.bytes);
-  if (size.empty() || ec != std::errc() || end != size.data() + size.size())
+  const auto size = parse_number<std::uint64_t>(response.headers.first("Size"));
+  if (!size)
     co_return fail(Code::kProtocol, "{}: the server did not report the object size; check that it is a testfs server",
                    key);
+  Object object;
+  object.bytes = *size;
   co_return object;
 }
 
@@ -50,7 +45,7 @@ net::Task<std::unique_ptr<Download>> TestFs::open(std::string key, std::uint64_t
 }
 
 net::Task<std::vector<std::string>> TestFs::list(std::string prefix, std::size_t limit) {
-  while (prefix.ends_with('/')) prefix.pop_back();
+  prefix.resize(trim_end(prefix, "/").size());
   auto request = request_of(http::Method::kGet, target_of("list", prefix));
   std::vector<std::string> keys;
   // Uber Kraken's server returns 500 for a missing directory.
