@@ -12,6 +12,7 @@
 #include "http/host_line.h"
 #include "http/proxy.h"
 #include "http/wire.h"
+#include "src/base/assert.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
 #include "src/net/certificates.h"
@@ -159,7 +160,7 @@ struct ClientResponse::Impl {
 };
 
 struct ClientImpl {
-  ClientImpl(net::FilePool& pool, ClientLimits l) : files(pool), limits(l) {}
+  ClientImpl(net::FilePool* pool, ClientLimits l) : files(pool), limits(l) {}
 
   LoopPool& pool_of(const net::Executor& executor) {
     const auto* context = &boost::asio::query(executor, boost::asio::execution::context);
@@ -186,7 +187,7 @@ struct ClientImpl {
   net::Task<void> receive_head(ClientResponse::Impl& response, Duration timeout, bool head_only,
                                bool& anything_received);
 
-  net::FilePool& files;
+  net::FilePool* const files;  // null if no body is a file
   const ClientLimits limits;
   std::mutex mutex;  // of the map; a pool itself belongs to its loop
   std::unordered_map<const boost::asio::execution_context*, std::shared_ptr<LoopPool>> pools;
@@ -319,7 +320,7 @@ net::Task<void> ClientImpl::send_growing(const GrowingFile& file, ClientConnecti
     if (step == 0) co_return co_await net::write_all(wire.stream, wire.out += "\r\n", &wire.watchdog);
     const net::Pieces head{.first = wire.out, .more = true};
     KR_CO_CHECK(co_await net::write_all(wire.stream, head, &wire.watchdog));
-    KR_CO_CHECK(co_await net::send_file(wire.stream, files, file.fd, sent, step, &wire.watchdog));
+    KR_CO_CHECK(co_await net::send_file(wire.stream, *files, file.fd, sent, step, &wire.watchdog));
     sent += step;
     KR_CO_TRY(early, co_await has_answer(connection));
   }
@@ -361,7 +362,7 @@ net::Task<void> ClientImpl::send_request(const ClientRequest& request, ClientCon
   for (std::uint64_t sent = 0; sent < file.length && !early;) {
     const auto step = std::min(file.length - sent, limits.pace ? net::Pace::kStepBytes : kFileStepBytes);
     if (limits.pace) KR_CO_CHECK(co_await limits.pace->take(step));
-    KR_CO_CHECK(co_await net::send_file(wire.stream, files, file.fd, file.offset + sent, step, &wire.watchdog));
+    KR_CO_CHECK(co_await net::send_file(wire.stream, *files, file.fd, file.offset + sent, step, &wire.watchdog));
     sent += step;
     if (sent < file.length) {
       KR_CO_TRY(early, co_await has_answer(connection));
@@ -513,7 +514,7 @@ net::Task<std::string> ClientResponse::read_line(std::size_t bytes_max) {
   co_return fail(Code::kTooLarge, "a line of the response is longer than {} bytes", bytes_max);
 }
 
-Client::Client(net::FilePool& pool, ClientLimits limits) : impl_(std::make_shared<ClientImpl>(pool, limits)) {}
+Client::Client(net::FilePool& pool, ClientLimits limits) : impl_(std::make_shared<ClientImpl>(&pool, limits)) {}
 Client::~Client() = default;
 
 ClientLimits outbound(std::shared_ptr<net::Pace> pace) { return {.pace = std::move(pace), .proxies = Proxies::system()}; }
@@ -521,6 +522,19 @@ ClientLimits outbound(std::shared_ptr<net::Pace> pace) { return {.pace = std::mo
 bool Client::has_identity() const { return impl_->has_identity(); }
 
 bool Client::is_proxied(const ClientRequest& request) const { return impl_->route(request).value_or(std::nullopt).has_value(); }
+
+net::Task<ClientResponse> Client::send_over(net::Socket socket, ClientRequest request) {
+  KR_ASSERT(std::holds_alternative<std::string>(request.body) || std::holds_alternative<BodySource>(request.body));
+  const auto impl = std::make_shared<ClientImpl>(nullptr, ClientLimits{});
+  KR_CO_TRY(Lease lease, impl->pool_of(socket.get_executor()).lease(request.host, false));
+  lease.connection = std::make_unique<ClientConnection>(std::move(socket));
+  request.headers.set("Connection", "close");
+  bool anything_received = false;
+  KR_CO_TRY(ClientResponse response, co_await impl->exchange(request, std::move(lease), anything_received));
+  response.impl_->client = impl;
+  response.impl_->reusable = false;
+  co_return response;
+}
 
 net::Task<ClientResponse> Client::send(ClientRequest request) {
   auto impl = impl_;

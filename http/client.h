@@ -130,6 +130,9 @@ class Client {
   /// if nothing of the answer had come, the method is idempotent (not POST, PATCH) and the body can be sent again (not
   /// a BodySource). Where the fresh one fails too, the first error stands: the first try may have been carried out.
   net::Task<ClientResponse> send(ClientRequest request);
+  /// Sends one request, without TLS, over a connection that the caller has made, such as to a Unix socket. The
+  /// connection closes with the response. REQUIRES: the body is no file.
+  static net::Task<ClientResponse> send_over(net::Socket socket, ClientRequest request);
   /// Whether a proxy would resolve and dial the request's host.
   bool is_proxied(const ClientRequest& request) const;
   /// Whether it shows a certificate of the cluster.

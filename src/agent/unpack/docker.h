@@ -1,5 +1,5 @@
 #pragma once
-// Docker's Engine API, over its Unix socket. No call has a deadline. Threads: any loop.
+// Docker's Engine API, over its Unix socket. Callers set the deadlines. Threads: any loop.
 
 #include <string>
 

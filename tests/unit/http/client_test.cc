@@ -476,6 +476,22 @@ TEST_F(ClientTest, EveryLoopUsesItsOwnPool) {
   EXPECT_EQ(200, good);
 }
 
+TEST_F(ClientTest, SendsOverAUnixSocketAndClosesItWithTheResponse) {
+  int ends[2] = {};
+  ASSERT_EQ(0, ::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends));
+  const UniqueFd server_end(ends[1]);
+  say(server_end.get(), "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n0\r\n\r\n");
+  static constexpr auto kFetch = [](int fd, ClientRequest request) -> net::Task<std::string> {
+    const net::Executor loop = co_await boost::asio::this_coro::executor;
+    KR_CO_TRY(auto response, co_await Client::send_over(net::Socket(loop, boost::asio::ip::tcp::v4(), fd), std::move(request)));
+    co_return co_await response.read_all(100);
+  };
+  EXPECT_EQ("hi", net::block_on(loops.at(0).executor(), kFetch(ends[0], get(80, "/info"))).value());
+  EXPECT_TRUE(read_request_head(server_end.get()).starts_with("GET /info HTTP/1.1\r\nHost: 127.0.0.1\r\n"));
+  char byte = 0;
+  EXPECT_EQ(0, ::recv(server_end.get(), &byte, 1, MSG_DONTWAIT));
+}
+
 TEST_F(ClientTest, ACancelledRequestEndsAtOnce) {
   RawServer silent([](int fd, int) {
     (void)read_request_head(fd);
