@@ -6,26 +6,26 @@
 
 #include "config/host.h"
 #include "config/tls.h"
+#include "src/base/text.h"
 #include "src/net/certificates.h"
+#include "src/net/dial.h"
 #include "src/net/x509.h"
 
 namespace kraken::http {
 namespace {
 
-/// Of HOST or HOST:PORT, spelled as config::plain_host does.
+/// Returns the host of HOST or HOST:PORT, spelled as config::plain_host does.
 std::string host_in(std::string_view authority) {
-  const std::size_t colon = authority.rfind(':');
-  const bool has_port =
-      colon != std::string_view::npos && colon > 0 && (authority.find(':') == colon || authority[colon - 1] == ']');
-  return config::plain_host(has_port ? authority.substr(0, colon) : authority);
+  if (!authority.contains(':')) return config::plain_host(authority);
+  const auto address = net::parse_host_port(authority);
+  return address && !address->host.empty() ? config::plain_host(address->host) : config::plain_host(authority);
 }
 
 /// The words of each line, without comments.
 std::vector<std::vector<std::string>> words_by_line(const std::string& text) {
   std::vector<std::vector<std::string>> all;
-  std::istringstream lines(text);
-  for (std::string line; std::getline(lines, line);) {
-    std::istringstream words(line.substr(0, line.find_first_of("#;")));
+  for (const std::string_view line : split(text, '\n')) {
+    std::istringstream words(std::string(line.substr(0, line.find_first_of("#;"))));
     all.emplace_back();
     for (std::string word; words >> word;) all.back().push_back(config::plain_host(word));
   }
@@ -41,7 +41,8 @@ std::string system_file(const char* path) {
 
 }  // namespace
 
-// Not by DNS, which may be silent while a host starts.
+// This reads the files itself. The C library's lookups may ask DNS or a directory service, which can be silent while a
+// host starts, and res_ninit shows only the first six search domains.
 std::set<std::string> qualified_names(const std::string& hostname, const std::string& hosts,
                                       const std::string& resolv) {
   const std::string full = config::plain_host(hostname);

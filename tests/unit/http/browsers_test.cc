@@ -26,10 +26,10 @@ class BrowsersTest : public ::testing::Test {
   }
 
   bool admits(const RequestHead& head, bool goes_by_address = true) const {
-    const BrowserPolicy policy{names_, config::HostList::parse({"192.0.2.7"}).value(),
-                               [goes_by_address](const Operation&) { return goes_by_address; },
-                               [](const Route& route) { return route.path == "/console"; }};
-    return check_browser(head, policy).has_value();
+    const Rule site = cross_site_rule([](const Route& route) { return route.path == "/console"; });
+    const Rule name = own_name_rule({names_, config::HostList::parse({"192.0.2.7"}).value(),
+                                     [goes_by_address](const Operation&) { return goes_by_address; }});
+    return !site.applies(head) && !name.applies(head);
   }
 
   std::shared_ptr<const net::Certificates> certified() const {
@@ -90,7 +90,7 @@ TEST_F(BrowsersTest, AnAddressCountsOnlyUnderAnOwnName) {
     EXPECT_TRUE(admits(sent({{"Host", own}}))) << own;
   const std::string lookalike = hostname + ".page.example";
   for (const char* foreign : {"page.example:16000", "page", "localhost.page.example", "pagelocalhost",
-                              "127.0.0.1.page.example", "a.registry.example", lookalike.c_str()}) {
+                              "127.0.0.1.page.example", "a.registry.example", ":80", lookalike.c_str()}) {
     EXPECT_FALSE(admits(sent({{"Host", foreign}}))) << foreign;
     EXPECT_TRUE(admits(sent({{"Host", foreign}}), false)) << foreign;
   }
