@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "src/core/names.h"
+#include "src/core/pattern_set.h"
 
 namespace kraken {
 
@@ -18,8 +19,8 @@ class RepositoryPattern {
   bool matches(std::string_view name) const;
 
  private:
-  explicit RepositoryPattern(std::string text) : text_(std::move(text)) {}
-  std::string text_;
+  explicit RepositoryPattern(std::string_view text) { set_.add(text); }
+  PatternSet set_;
 };
 
 }  // namespace kraken

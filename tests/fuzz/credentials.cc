@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include "src/core/base64.h"
+#include "src/core/pattern_set.h"
 #include "src/core/repository_pattern.h"
 #include "src/net/loop.h"
 #include "src/node/access/htpasswd.h"
 #include "src/node/access/issuers.h"
-#include "src/registry/auth/pattern_set.h"
 #include "src/registry/auth/review.h"
 #include "tests/fuzz/pki.h"
 #include "tests/fuzz/target.h"
@@ -60,13 +60,30 @@ void check_tokens(std::string_view first, std::string_view rest) {
   }
 }
 
+/// The model: it tracks each position in the name that the pattern's start can reach.
+bool model_matches(std::string_view pattern, std::string_view name) {
+  std::vector<bool> reached(name.size() + 1, false);
+  reached[0] = true;
+  for (std::size_t i = 0; i < pattern.size(); ++i) {
+    if (pattern[i] != '*') {
+      for (std::size_t at = name.size(); at > 0; --at) reached[at] = reached[at - 1] && name[at - 1] == pattern[i];
+      reached[0] = false;
+      continue;
+    }
+    const bool any = pattern.substr(i, 2) == "**";
+    if (any) ++i;
+    for (std::size_t at = 0; at < name.size(); ++at)
+      if (reached[at] && (any || name[at] != '/')) reached[at + 1] = true;
+  }
+  return reached[name.size()];
+}
+
 void check_pattern(std::string_view pattern, std::string_view name) {
-  const auto model = RepositoryPattern::parse(pattern);
-  if (!model) return;
-  access::PatternSet set;
+  if (!RepositoryPattern::parse(pattern)) return;
+  PatternSet set;
   set.add("team/**");
   const auto id = set.add(pattern);
-  require((std::ranges::count(set.matches(name), id) == 1) == model->matches(name));
+  require((std::ranges::count(set.matches(name), id) == 1) == model_matches(pattern, name));
 }
 
 }  // namespace
