@@ -51,7 +51,8 @@ urls::encoding_opts space_as_plus() {
 }
 
 bool is_escape_at(std::string_view text, std::size_t at) {
-  return at + 2 < text.size() && text[at] == '%' && urls::grammar::hexdig_chars(text[at + 1]) && urls::grammar::hexdig_chars(text[at + 2]);
+  return at + 2 < text.size() && text[at] == '%' && urls::grammar::hexdig_chars(text[at + 1]) &&
+         urls::grammar::hexdig_chars(text[at + 2]);
 }
 
 Result<std::string> unescape(std::string_view text, urls::encoding_opts options) {
