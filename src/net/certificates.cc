@@ -7,6 +7,7 @@
 #include "src/base/log.h"
 #include "src/base/metrics.h"
 #include "src/net/file_pool.h"
+#include "src/net/workers.h"
 #include "src/net/x509.h"
 
 namespace kraken::net {
@@ -152,16 +153,10 @@ void Certificates::measure() const {
   if (days_left_ != nullptr) days_left_->set(Days(until_ - system_clock().wall()).count());
 }
 
-Task<void> Certificates::watch(FilePool& pool) {
-  if (!has_files(tls_)) co_return Result<>{};
-  const auto look = [this]() -> Result<> {
-    refresh();
-    return {};
-  };
-  for (;;) {
-    KR_CO_CHECK(co_await sleep_for(kLookEvery));
-    (void)co_await pool.run(look);  // a pool that is full has its turn in ten seconds
-  }
+Worker Certificates::watch(FilePool& pool) {
+  return {.name = "certificates",
+          .step = blocking_step(pool, [this] { refresh(); }),
+          .every = has_files(tls_) ? kLookEvery : Worker::kNever};
 }
 
 std::shared_ptr<const TlsServer> Certificates::server() const {

@@ -18,6 +18,7 @@ class Gauge;
 
 namespace kraken::net {
 
+struct Worker;
 class FilePool;
 
 class Certificates {
@@ -57,8 +58,8 @@ class Certificates {
   /// Looks at the files again. What cannot be used, as while they are written one after the other, changes nothing.
   /// Blocks.
   void refresh();
-  /// Does so every ten seconds, until it is cancelled.
-  Task<void> watch(FilePool& pool);
+  /// A worker that does so every ten seconds.
+  Worker watch(FilePool& pool);
   /// What is wrong, with what to do: it ends soon, or the files cannot be used. "": nothing.
   std::string problem() const;
   /// Those in use, of "server", "external", "ca" and "agents_ca". Of several CAs, the one that expires last.

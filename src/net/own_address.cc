@@ -11,6 +11,7 @@
 #include "src/base/file.h"
 #include "src/base/log.h"
 #include "src/net/resolver.h"
+#include "src/net/workers.h"
 
 namespace kraken::net {
 
@@ -207,34 +208,41 @@ Task<void> OwnAddress::look() {
   co_return listen_.follow(std::move(next.listen));
 }
 
-Task<void> OwnAddress::watch(ToldAddress heard, std::function<Task<void>(ToldAddress)> changed) {
+struct OwnAddress::Watch {
+  Listener changed;
+  ToldAddress heard;
   MonotonicTime looked = system_clock().monotonic();
-  std::string complaint;
-  for (;;) {
-    KR_CO_CHECK(co_await sleep_for(kTick));
-    ListenAddresses::Set listen;
-    bool is_due = system_clock().monotonic() - looked > kLookEvery;
-    {
-      const std::scoped_lock lock(mutex_);
-      is_due = is_due || !is_sure_ || config::host_identity().addresses != view_.interfaces;
-      listen = now_.listen;
-    }
-    Result<> outcome;
-    if (is_due) {
-      outcome = co_await look();
-      looked = system_clock().monotonic();
-    } else {
-      outcome = listen_.follow(std::move(listen));  // what was taken before may be free now
-    }
-    if (!outcome && outcome.error().code == Code::kCancelled) co_return outcome;
-    const std::string why = outcome ? "" : outcome.error().detail;
-    if (why != complaint && !why.empty()) log::warn("net.own_address", "error=\"{}\"", why);
-    complaint = why;
-    if (ToldAddress told_now = told(); told_now != heard) {
-      heard = told_now;
-      KR_CO_CHECK(co_await changed(std::move(told_now)));
-    }
+  std::string complaint = {};
+};
+
+Worker OwnAddress::watch(Listener changed) {
+  const auto state = std::make_shared<Watch>(Watch{.changed = std::move(changed), .heard = told()});
+  return {.name = "own_address", .step = [this, state] { return check(*state); }, .every = kTick};
+}
+
+Task<void> OwnAddress::check(Watch& watch) {
+  ListenAddresses::Set listen;
+  bool is_due = system_clock().monotonic() - watch.looked > kLookEvery;
+  {
+    const std::scoped_lock lock(mutex_);
+    is_due = is_due || !is_sure_ || config::host_identity().addresses != view_.interfaces;
+    listen = now_.listen;
   }
+  Result<> outcome;
+  if (is_due) {
+    outcome = co_await look();
+    watch.looked = system_clock().monotonic();
+  } else {
+    outcome = listen_.follow(std::move(listen));  // what was taken before may be free now
+  }
+  if (!outcome && outcome.error().code == Code::kCancelled) co_return outcome;
+  const std::string why = outcome ? "" : outcome.error().detail;
+  if (std::exchange(watch.complaint, why) != why && !why.empty()) log::warn("net.own_address", "error=\"{}\"", why);
+  if (const ToldAddress told_now = told(); watch.changed && told_now != watch.heard) {
+    KR_CO_CHECK(co_await watch.changed(told_now));
+    watch.heard = told_now;
+  }
+  co_return outcome;
 }
 
 }  // namespace kraken::net

@@ -18,6 +18,8 @@
 
 namespace kraken::net {
 
+struct Worker;
+
 struct OwnAddressOptions {
   std::string host;                  // as configured: an address, a name, localhost, 0.0.0.0
   std::string told;                  // what others are told, where that is configured too
@@ -58,15 +60,18 @@ class OwnAddress {
   /// Looks, and lets the ports follow; at most some seconds, also while DNS is silent. The error is own_addresses' or a
   /// port's that is taken.
   Task<void> look();
-  /// Looks again whenever this host's addresses change, soon while something is unknown, and each minute. `changed`
-  /// hears of each address that is to be told instead of `heard`. Ends when cancelled.
-  Task<void> watch(ToldAddress heard, std::function<Task<void>(ToldAddress told)> changed);
+  using Listener = std::function<Task<void>(ToldAddress told)>;
+  /// A worker that looks again whenever this host's addresses change, soon while something is unknown, and each minute.
+  /// `changed` hears of each address that is to be told instead of the present one.
+  Worker watch(Listener changed = {});
 
   ListenAddresses& listen() { return listen_; }
   OwnAddresses now() const;
   ToldAddress told() const { return now().told; }
 
  private:
+  struct Watch;
+  Task<void> check(Watch& watch);
   Task<HostView> look_around() const;
   const OwnAddressOptions options_;
   ListenAddresses listen_;
