@@ -12,9 +12,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
+constexpr Duration kPauseAfterFailureMin = 10ms;
 constexpr Backoff kPauseAfterFailureMax{1min, 15min};
 constexpr std::uint32_t kFailuresReported = 3;
-constexpr Duration kFailingReported = 1min;
 
 }  // namespace
 
@@ -33,14 +33,19 @@ class Workers::Entry {
       : scope(owner), status{.name = worker.name}, worker_(std::move(worker)), mutex_(mutex) {}
 
   void start() { scope.spawn(worker_.name, run()); }
-  Event& event() { return worker_.woken_by != nullptr ? *worker_.woken_by : own_event_; }
+  void wake() {
+    own_event_.notify();
+    event().notify();
+  }
 
   WorkerScope& scope;
   WorkerStatus status;
+  Duration failing_for{};  // from the first failure in a row to the last
   std::optional<Error> injected;
 
  private:
   Task<> run();
+  Event& event() { return worker_.woken_by != nullptr ? *worker_.woken_by : own_event_; }
   Duration usual_pause() const { return worker_.pause ? worker_.pause() : worker_.every; }
   Result<> injected_result() const;
   /// Returns the number of failures in a row.
@@ -62,14 +67,16 @@ Task<> Workers::Entry::run() {
   const auto is_stopping = [&] { return cancellation.cancelled() != boost::asio::cancellation_type::none; };
   Duration pause = worker_.first ? *worker_.first : usual_pause();
   bool is_backing_off = false;
-  for (std::uint64_t seen = 0; !is_stopping();) {
+  for (std::uint64_t seen = 0, own_seen = 0; !is_stopping();) {
+    Event& awaited = is_backing_off ? own_event_ : event();
+    const std::uint64_t version = is_backing_off ? own_seen : seen;
     // A worker that is always due must still let the loop run its other work.
-    const bool is_due = pause <= 0s || (!is_backing_off && event().version() != seen);
-    auto waiting = is_due ? yield() : is_backing_off ? sleep_for(pause) : event().wait(seen, pause);
+    auto waiting = pause <= 0s || awaited.version() != version ? yield() : awaited.wait(version, pause);
     std::ignore = co_await std::move(waiting);
     if (is_stopping()) break;
 
     seen = event().version();
+    own_seen = own_event_.version();
     const MonotonicTime began = system_clock().monotonic();
     Result<> result = injected_result();
     if (result) result = co_await worker_.step();
@@ -82,7 +89,7 @@ Task<> Workers::Entry::run() {
       continue;
     }
     pause = std::max(usual_pause(), worker_.rest * (system_clock().monotonic() - began));
-    if (failures > 0) pause = std::min(pause, kPauseAfterFailureMax.after(failures));
+    if (failures > 0) pause = std::clamp(pause, kPauseAfterFailureMin, kPauseAfterFailureMax.after(failures));
   }
   co_return Result<>();
 }
@@ -99,7 +106,6 @@ std::uint32_t Workers::Entry::record(const Result<>& result) {
     last_success_.set(std::chrono::duration<double>(system_clock().wall().time_since_epoch()).count());
     const std::scoped_lock lock(mutex_);
     status.last_success = now;
-    status.keeps_failing = false;
     return status.failures = 0;
   }
   failures_total_.add();
@@ -108,7 +114,7 @@ std::uint32_t Workers::Entry::record(const Result<>& result) {
   const std::scoped_lock lock(mutex_);
   if (status.failures++ == 0) failing_since_ = now;
   status.last_error = result.error();
-  status.keeps_failing = status.failures >= kFailuresReported && now - failing_since_ >= kFailingReported;
+  failing_for = now - failing_since_;
   return status.failures;
 }
 
@@ -137,10 +143,13 @@ void Workers::stop(StopStage stage) {
   }
 }
 
-std::vector<WorkerStatus> Workers::status() const {
+std::vector<WorkerStatus> Workers::status(Duration failing_min) const {
   std::vector<WorkerStatus> all;
   const std::scoped_lock lock(mutex_);
-  for (const auto& entry : entries_) all.push_back(entry->status);
+  for (const auto& entry : entries_) {
+    WorkerStatus& one = all.emplace_back(entry->status);
+    one.keeps_failing = one.failures >= kFailuresReported && entry->failing_for >= failing_min;
+  }
   return all;
 }
 
@@ -149,7 +158,7 @@ void Workers::inject_failure(std::string_view name, const std::optional<Error>& 
   for (const auto& entry : entries_) {
     if (entry->status.name != name) continue;
     entry->injected = error;
-    entry->event().notify();
+    entry->wake();
   }
 }
 

@@ -48,8 +48,8 @@ struct Worker {
   int rest = 0;
   /// A notification ends the pause. One that arrives during a step causes another step.
   Event* woken_by = nullptr;
-  /// The pause after a failed step, which no notification ends. Without it, a failure only limits the usual pause, to a
-  /// minute at first.
+  /// The pause after a failed step, which `woken_by` does not end. Without it, a failure only limits the usual pause,
+  /// to a minute at first.
   std::optional<Backoff> retry = {};
   FailureLog on_failure = {};
 };
@@ -62,7 +62,7 @@ struct WorkerStatus {
   std::optional<MonotonicTime> last_success = {};
   std::optional<Error> last_error = {};  // stays after a success
   std::uint32_t failures = 0;            // in a row
-  /// It has failed at least three times in a row, over at least a minute. An election ends sooner.
+  /// It has failed at least three times in a row, over at least `failing_min`. An election ends sooner.
   bool keeps_failing = false;
 };
 
@@ -86,7 +86,7 @@ class Workers {
   /// Stops the scopes of this stage and of the earlier ones. Not on a loop. Repeating it is harmless.
   void stop(StopStage stage = StopStage::kLast);
 
-  std::vector<WorkerStatus> status() const;
+  std::vector<WorkerStatus> status(Duration failing_min = std::chrono::minutes(1)) const;
   /// For tests: wakes the workers of this name, whose steps then fail with `error`. No error restores them.
   void inject_failure(std::string_view name, const std::optional<Error>& error);
 

@@ -38,7 +38,8 @@ class Admittance {
   /// `is_filling`: the node came without data, and may not have all of its rows yet.
   Admittance(Deps deps, const kv::View& store, bool is_filling);
 
-  /// Runs until cancelled. kDenied: the cluster turned out to be closed, and the node must exit. `former_rules` are
+  /// Ends once the node knows the record, and leaves workers that follow it.
+  /// kDenied: the cluster turned out to be closed, and the node must exit. `former_rules` are
   /// those that nodes of the previous release apply without storing them. REQUIRES: the node has joined.
   net::Task<> run(const admin::StatusDeps& cluster, std::vector<config::AccessRule> former_rules);
 

@@ -21,15 +21,15 @@ tasks::PullNotes::Options pull_note_options(const config::NodeConfig::Gc& gc) {
   return options;
 }
 
-void stop_all(const auto&... part) { ((part ? part->stop() : void()), ...); }
-
 }  // namespace
 
 Result<> BackgroundJobs::open() {
   KR_TRY(auto rules, tasks::RetentionRules::make(config_.retention));
-  runner = std::make_unique<jobs::Runner>(runtime_.label, *metadata_.client, runtime_.jobs_loop->executor());
-  scheduler = std::make_unique<jobs::Scheduler>(*runner, *metadata_.client);
   const auto note_options = pull_note_options(config_.gc);
+  // Scopes stop in the reverse order of their creation, so pulls are noted until the jobs have ended.
+  pull_notes = std::make_unique<tasks::PullNotes>(note_options, *metadata_.client, workers_, *runtime_.jobs_loop);
+  runner = std::make_unique<jobs::Runner>(runtime_.label, *metadata_.client, workers_, runtime_.jobs_loop->executor());
+  scheduler = std::make_unique<jobs::Scheduler>(*runner, *metadata_.client, led_shards, workers_);
   tasks::CacheExpiry::Options expiry{.period = config_.gc.cache_expiry,
                                      .is_disabled = config_.gc.cache_expiry_disabled || config_.gc.disabled,
                                      .pulls_lag = note_options.day + 2 * note_options.write_interval,
@@ -44,7 +44,7 @@ Result<> BackgroundJobs::open() {
   executor = std::make_unique<tasks::Executor>(
       tasks::Options{.collects = !config_.gc.disabled,
                      .on_failure = std::bind_front(&BackgroundJobs::task_failed, this)},
-      *metadata_.client, *storage_.blobs, *runtime_.jobs_loop);
+      *metadata_.client, *storage_.blobs, led_shards, workers_, *runtime_.jobs_loop);
   purge =
       std::make_unique<tasks::Purge>(tasks::WriteBack::Options{}.late_max, *metadata_.client, external_.backends.get());
   purge->add_to(*executor);
@@ -56,7 +56,7 @@ Result<> BackgroundJobs::open() {
     write_back = std::make_unique<tasks::WriteBack>(
         tasks::WriteBack::Options{.read = storage_.manifest_reader(),
                                   .write_version = std::bind_front(&blobs::BackendVersions::write, versions.get()),
-                                  .has_led = std::bind_front(&jobs::Scheduler::has_led, scheduler.get())},
+                                  .has_led = std::bind_front(&jobs::Leadership::has_led, &led_shards)},
         *metadata_.client, write_blob, *external_.backends);
     write_back->add_to(*executor);
     backend_repair =
@@ -68,19 +68,26 @@ Result<> BackgroundJobs::open() {
   replication->add_to(*executor);
   comparison = std::make_unique<remotes::Comparison>(*replication, content, *runtime_.jobs_loop);
   missing_images = std::make_unique<remotes::MissingImages>(remotes::MissingImages::Options{}, *replication,
-                                                            *storage_.blobs, *runtime_.jobs_loop);
+                                                            *storage_.blobs, workers_, *runtime_.jobs_loop);
   metadata_.missing_images = missing_images.get();
   const std::string address = fmt::format("{}://{}:{}", runtime_.certificates->server() == nullptr ? "http" : "https",
                                           config_.node.host, config_.proxy.port);
   notifier = std::make_unique<remotes::Notifier>(remotes::Notifier::Options{.address = address}, *external_.endpoints,
-                                                 *metadata_.client, *external_.client, *runtime_.jobs_loop);
-  pull_events = std::make_unique<remotes::PullEvents>(remotes::PullEvents::Options{.address = address},
-                                                      *external_.endpoints, *external_.client, *runtime_.jobs_loop);
-  pull_notes = std::make_unique<tasks::PullNotes>(note_options, *metadata_.client, *runtime_.jobs_loop);
+                                                 *metadata_.client, *external_.client, led_shards, workers_,
+                                                 *runtime_.jobs_loop);
+  pull_events =
+      std::make_unique<remotes::PullEvents>(remotes::PullEvents::Options{.address = address}, *external_.endpoints,
+                                            *external_.client, workers_, *runtime_.jobs_loop);
   pulls = std::make_unique<Pulls>(*pull_notes, *pull_events, *metadata_.client, config_.gc.scanners);
   make_repair();
   make_backup();
   add_schedules();
+  if (metadata_.started_empty)
+    scope_.add({.name = "defaults",
+                .step = [this] { return set_new_cluster_defaults(); },
+                .first = net::Worker::kAtOnce,
+                .retry = Backoff{1s, 1s}});
+  metadata_.set_listener(this);
   return {};
 }
 
@@ -125,10 +132,7 @@ void BackgroundJobs::add_schedules() {
 
 net::Task<void> BackgroundJobs::set_new_cluster_defaults() {
   while (metadata_.groups->ring()->epoch == 0) KR_CO_CHECK(co_await net::sleep_for(100ms));
-  while (metadata_.groups->ring()->epoch == 1) {
-    if (co_await cache_expiry->set_default()) break;
-    KR_CO_CHECK(co_await net::sleep_for(1s));
-  }
+  if (metadata_.groups->ring()->epoch == 1) KR_CO_CHECK(co_await cache_expiry->set_default());
   co_return Result<>();
 }
 
@@ -150,7 +154,7 @@ bool BackgroundJobs::task_failed(kv::ShardId shard, const metadata::state::TaskR
 
 void BackgroundJobs::make_repair() {
   pins = std::make_unique<tasks::PinKeeper>(
-      *metadata_.client, metadata_.settings, [this] { repair->request(); }, *runtime_.jobs_loop);
+      *metadata_.client, metadata_.settings, [this] { repair->request(); }, led_shards, workers_, *runtime_.jobs_loop);
   tasks::RepairOptions options;
   options.is_pinned = std::bind_front(&tasks::PinKeeper::is_pinned, pins.get());
   options.copies_max = config_.repair.copies_max;
@@ -159,7 +163,7 @@ void BackgroundJobs::make_repair() {
   options.interval = config_.repair.interval;
   options.evicts_idle_blobs = !config_.blobs.eviction.disabled && config_.blobs.eviction.idle > Duration::zero();
   repair = std::make_unique<tasks::Repair>(
-      options, *metadata_.client, *storage_.blobs, runtime_.loops->next(),
+      options, *metadata_.client, *storage_.blobs, led_shards, workers_, runtime_.loops->next(),
       [this](kv::ShardId shard, std::uint64_t epoch) { return report_satisfied(shard, epoch); });
   blobs::ScrubberOptions scrub;
   scrub.interval = config_.blobs.scrub_interval;
@@ -167,12 +171,12 @@ void BackgroundJobs::make_repair() {
   scrub.orphans = [this] { return storage_.orphans(); };
   scrub.returned = [this] { storage_.bind_blobs(); };
   scrubber = std::make_unique<blobs::Scrubber>(std::move(scrub), *metadata_.client, *storage_.blobs, *storage_.files,
-                                               *runtime_.pool, runtime_.loops->next());
+                                               *runtime_.pool, workers_, runtime_.loops->next());
   hash_scrubber =
       std::make_unique<blobs::HashScrubber>(blobs::HashScrubber::Options{.position_file = config_.blobs.path + "/scrub",
                                                                          .period = config_.blobs.scrub_period,
                                                                          .interval = config_.blobs.scrub_interval},
-                                            *storage_.blobs, *storage_.files, *runtime_.jobs_loop);
+                                            *storage_.blobs, *storage_.files, workers_, *runtime_.jobs_loop);
   const auto& eviction = config_.blobs.eviction;
   if (external_.backends == nullptr || eviction.disabled) return;
   evictor = std::make_unique<blobs::Evictor>(
@@ -182,7 +186,7 @@ void BackgroundJobs::make_repair() {
                             .interval = eviction.interval,
                             .space = [path = config_.blobs.path] { return file::disk_space(path); },
                             .pinned = [this] { return tasks::pinned_blobs(*metadata_.client); }},
-      *metadata_.client, *storage_.blobs, *storage_.files, *runtime_.pool, runtime_.loops->next());
+      *metadata_.client, *storage_.blobs, *storage_.files, *runtime_.pool, workers_, runtime_.loops->next());
 }
 
 void BackgroundJobs::make_backup() {
@@ -205,33 +209,8 @@ void BackgroundJobs::make_backup() {
       .external = *external_.client,
       .admin_addresses = metadata_.ways(config_.admin.port),
       .write_back = std::bind_front(&BackgroundJobs::write_back_blob, this)};
-  backup = std::make_unique<backup::Service>(std::move(cluster), metadata_.backup_state, metadata_.settings,
+  backup = std::make_unique<backup::Service>(std::move(cluster), metadata_.backup_state, metadata_.settings, workers_,
                                              runtime_.jobs_loop->executor());
-}
-
-void BackgroundJobs::start() {
-  const auto start_all = [](const auto&... part) { ((part ? part->start() : void()), ...); };
-  start_all(runner, scheduler, pull_notes, backup, notifier, pull_events, executor, repair, pins, scrubber,
-            hash_scrubber, evictor);
-  if (metadata_.started_empty)
-    scope_.emplace(runtime_.jobs_loop->executor()).spawn("node.defaults", set_new_cluster_defaults());
-  metadata_.set_listener(this);
-}
-
-void BackgroundJobs::drain() { stop_all(backup, scheduler, runner, pull_notes); }
-
-void BackgroundJobs::stop() {
-  metadata_.set_listener(nullptr);
-  if (scope_) scope_->stop_and_wait();
-  stop_all(notifier, pull_events, missing_images, executor, pins, repair, scrubber, hash_scrubber, evictor);
-}
-
-void BackgroundJobs::leadership(kv::ShardId shard, bool leads) {
-  scheduler->leadership(shard, leads);
-  notifier->leadership(shard, leads);
-  executor->leadership(shard, leads);
-  repair->leadership(shard, leads);
-  pins->leadership(shard, leads);
 }
 
 void BackgroundJobs::tasks_added(kv::ShardId shard) {
@@ -248,8 +227,7 @@ net::Task<void> BackgroundJobs::write_back_blob(Digest digest, std::string backe
 net::Task<void> BackgroundJobs::report_satisfied(kv::ShardId shard, std::uint64_t epoch) {
   const auto adopted = metadata_.groups->ring();
   if (adopted->epoch != epoch || adopted->settled) co_return Result<>();
-  auto told = co_await metadata_.groups->report_satisfied(shard, epoch);
-  co_return told;
+  co_return co_await metadata_.groups->report_satisfied(shard, epoch);
 }
 
 }  // namespace kraken::node

@@ -27,11 +27,9 @@ class BackgroundJobs final : private ShardListener {
   BackgroundJobs(Runtime& runtime, ExternalServices& external, Metadata& metadata, Storage& storage)
       : runtime_(runtime), external_(external), metadata_(metadata), storage_(storage) {}
   Result<> open();
-  void start();
-  /// Stops those that write as they end, and so must end before the node gives up leadership.
-  void drain();
-  void stop();
 
+  jobs::Leadership led_shards;
+  std::unique_ptr<tasks::PullNotes> pull_notes;
   std::unique_ptr<jobs::Runner> runner;
   std::unique_ptr<jobs::Scheduler> scheduler;
   std::unique_ptr<tasks::BackendRepair> backend_repair;  // null without backends
@@ -44,7 +42,6 @@ class BackgroundJobs final : private ShardListener {
   std::unique_ptr<remotes::MissingImages> missing_images;
   std::unique_ptr<remotes::Notifier> notifier;
   std::unique_ptr<remotes::PullEvents> pull_events;
-  std::unique_ptr<tasks::PullNotes> pull_notes;
   std::unique_ptr<Pulls> pulls;
   std::unique_ptr<tasks::Repair> repair;
   std::unique_ptr<tasks::PinKeeper> pins;
@@ -68,7 +65,7 @@ class BackgroundJobs final : private ShardListener {
   net::Task<void> write_back_blob(Digest digest, std::string backend);
   net::Task<void> report_satisfied(kv::ShardId shard, std::uint64_t epoch);
 
-  void leadership(kv::ShardId shard, bool leads) override;
+  void leadership(kv::ShardId shard, bool leads) override { led_shards.set(shard, leads); }
   void tasks_added(kv::ShardId shard) override;
   void copy_lost(kv::ShardId shard, const Digest& digest) override { repair->recheck(shard, digest); }
   void ring_changed() override { repair->ring_changed(); }
@@ -78,7 +75,8 @@ class BackgroundJobs final : private ShardListener {
   Metadata& metadata_;
   Storage& storage_;
   const config::NodeConfig& config_ = runtime_.config;
-  std::optional<net::Scope> scope_;
+  net::Workers& workers_ = runtime_.workers;
+  net::WorkerScope scope_{workers_, runtime_.jobs_loop->executor()};
 };
 
 }  // namespace kraken::node

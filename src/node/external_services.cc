@@ -12,6 +12,8 @@ ExternalServices::ExternalServices(Runtime& runtime)
   backends = std::make_unique<backend::Backends>(std::move(configured));
   backend_health = std::make_unique<backend::HealthProbe>(*backends);
   upstreams = std::make_unique<backend::UpstreamWatch>(*backends);
+  runtime.watching->add(backend_health->watch());
+  runtime.watching->add(upstreams->watch());
 }
 
 }  // namespace kraken::node

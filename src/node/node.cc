@@ -81,21 +81,19 @@ class Node::Impl {
         .groups = *metadata->groups,
         .port = *metadata->port,
         .client = *metadata->client,
-        .scheduler = *jobs->scheduler,
+        .leadership = jobs->led_shards,
         .read = storage->manifest_reader(),
         .await_setting = [this](std::string name) { return admin::wait_until_applied(servers->status(), std::move(name)); }},
-        *runtime->jobs_loop);
+        runtime->workers, *runtime->jobs_loop);
     return {};
   }
 
   Result<> start() {
     KR_CHECK(servers->start_admin());
-    KR_CHECK(swarm->start());
+    KR_CHECK(swarm->scheduler->start());
     KR_CHECK(servers->start());
     metadata->start(servers->status());
-    storage->start();
-    jobs->start();
-    migrations->start();
+    runtime->workers.start();
     prefer_raft_loop();
     health->set_listening();
     events::record("started", runtime->label, fmt::format("version {} ({})", build_version(), build_commit()));
@@ -106,18 +104,17 @@ class Node::Impl {
   }
 
   void stop() {
-    if (std::exchange(stopped_, true)) return;
+    if (std::exchange(stopped_, true) || !runtime) return;
     if (health) health->set_stopping();
-    if (migrations) migrations->stop();
-    if (jobs) jobs->drain();
+    runtime->workers.stop(net::StopStage::kFirst);
     // Transfer leadership while requests are still served, so that none waits for this node after it has gone.
     if (metadata) metadata->groups->drain();
     if (servers) servers->stop();
-    if (runtime) runtime->watching->stop_and_wait();
-    if (swarm) swarm->stop();
-    if (jobs) jobs->stop();
+    runtime->workers.stop(net::StopStage::kMain);
+    if (swarm) swarm->scheduler->stop();
     if (servers) servers->stop_admin();
-    if (storage) storage->stop();
+    runtime->workers.stop(net::StopStage::kLast);
+    if (storage) storage->blobs->stop();
     if (metadata) metadata->stop();
     // The loops and the pool keep running, because the destructors of the other parts wait on them.
   }
@@ -155,6 +152,7 @@ void Node::reload_agent_settings(const config::NodeConfig& config) {
   impl_->health->reload(config);
 }
 net::Loops& Node::loops() { return *impl_->runtime->loops; }
+net::Workers& Node::workers() { return impl_->runtime->workers; }
 void Node::read_certificates() { impl_->runtime->read_certificates(); }
 void Node::stop() { impl_->stop(); }
 

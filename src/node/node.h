@@ -17,6 +17,7 @@
 
 namespace kraken::net {
 class Loops;
+class Workers;
 }
 
 namespace kraken::node {
@@ -49,6 +50,7 @@ class Node {
   Result<> set_hashstate(const config::NodeConfig& config);
   void reload_agent_settings(const config::NodeConfig& config);
   net::Loops& loops();
+  net::Workers& workers();
   /// Looks at once whether the files of certificates have changed. Between start and stop.
   void read_certificates();
   /// Repeating it is harmless.

@@ -30,13 +30,11 @@ Result<> Runtime::open() {
   client = std::make_unique<http::Client>(*pool, std::move(within));
   own_address = std::make_unique<net::OwnAddress>(address_options(config, members));
   KR_CHECK(net::block_on(loops->at(0).executor(), own_address->look()));
-  watching = std::make_unique<net::Scope>(loops->at(0).executor());
-  watching->spawn("node.own_address",
-                  own_address->watch(own_address->told(),
-                                     [](const net::ToldAddress&) -> net::Task<void> { co_return Result<>{}; }));
-  watching->spawn("node.certificates", certificates->watch(*pool));
-  if (renewal) watching->spawn("node.renewal", renewal->watch(*pool));
-  if (gate) watching->spawn("node.access", gate->watch(*pool));
+  watching = std::make_unique<net::WorkerScope>(workers, loops->at(0).executor());
+  watching->add(own_address->watch());
+  watching->add(certificates->watch(*pool));
+  if (renewal) watching->add(renewal->watch(*pool));
+  if (gate) watching->add(gate->watch(*pool));
   return {};
 }
 

@@ -11,7 +11,7 @@
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
 #include "src/net/own_address.h"
-#include "src/net/scope.h"
+#include "src/net/workers.h"
 #include "src/node/access/founding/renewal.h"
 #include "src/node/access/gate.h"
 #include "src/node/metadata/settings.h"
@@ -32,6 +32,7 @@ class Runtime {
   const config::NodeConfig config;  // as it was at startup
   const MonotonicTime started = system_clock().monotonic();
   std::string label;
+  net::Workers workers;  // outlives the loops, whose pending work may own a scope
   std::unique_ptr<net::Loops> loops;
   net::Loop* jobs_loop = nullptr;  // shared by the background jobs that call each other
   std::unique_ptr<net::FilePool> pool;
@@ -40,7 +41,7 @@ class Runtime {
   std::shared_ptr<access::Gate> gate;    // null without authentication
   std::atomic<bool> checks_peers{true};  // p2p.access
   std::unique_ptr<net::OwnAddress> own_address;
-  std::unique_ptr<net::Scope> watching;  // tasks that run until the node stops
+  std::unique_ptr<net::WorkerScope> watching;  // for the workers of parts that have no scope of their own
   std::unique_ptr<http::Client> client;  // for other nodes
 
  private:

@@ -7,6 +7,8 @@ namespace kraken::node {
 
 namespace {
 
+constexpr Backoff kZonePolls{std::chrono::milliseconds(250), std::chrono::seconds(30)};
+
 p2p::Tuning tuning_of(const config::Scheduler& scheduler) {
   p2p::Tuning tuning;
   tuning.handshake_timeout = scheduler.conn.handshake_timeout;
@@ -28,7 +30,7 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
       membership_(membership),
       metadata_(metadata),
       storage_(storage),
-      scope_(runtime.loops->next().executor()) {
+      scope_(runtime.workers, runtime.loops->next().executor()) {
   const config::NodeConfig& config = runtime.config;
   tracker::ClusterHolders::Options placement;
   placement.max_replica = config.hashring.max_replica;
@@ -37,7 +39,7 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
       [&metadata](const std::string& label) { return metadata.liveness->answers(label); });
   metainfo = std::make_unique<tracker::ClusterMetaInfo>(*storage.blobs, *storage.content);
   batcher = std::make_unique<tracker::Batcher>(tracker::BatcherOptions{}, *metadata.peer_index, *metadata.peer_feed,
-                                               *metadata.client, runtime.loops->next().executor());
+                                               *metadata.client, runtime.workers, runtime.loops->next().executor());
 
   pieces = std::make_unique<OriginPieces>(*storage.blobs, *storage.files, *runtime.pool);
   p2p::SchedulerOptions options;
@@ -74,6 +76,10 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
   storage.blobs->set_swarm(
       [this](std::string name, Digest digest) { return copy_peer->join(*scheduler, std::move(name), digest); },
       [this](std::vector<Digest> digests) { return scheduler->release(std::move(digests)); });
+  if (config.node.zone.empty()) return;
+  scope_.add({.name = "zones",
+              .step = [this] { return learn_zones(); },
+              .pause = [last = Duration()]() mutable { return jittered(last = kZonePolls.next(last)); }});
 }
 
 p2p::Encryption::Mode Swarm::encryption() const {
@@ -83,30 +89,15 @@ p2p::Encryption::Mode Swarm::encryption() const {
   return knows_version && !metadata_.client->is_upgrade_finished() ? kPreferred : kRequired;
 }
 
-Result<> Swarm::start() {
-  KR_CHECK(scheduler->start());
-  batcher->start();
-  if (!config_.node.zone.empty()) scope_.spawn("node.zones", learn_zones());
-  return {};
-}
-
+/// A node that does not respond is no failure here, because `status` reports it.
 net::Task<void> Swarm::learn_zones() {
-  constexpr Backoff kBackoff{std::chrono::milliseconds(250), std::chrono::seconds(30)};
-  for (Duration pause = kBackoff.min;; pause = kBackoff.next(pause)) {
-    KR_CO_CHECK(co_await net::sleep_for(jittered(pause)));
-    const auto ring = membership_.ring().get();
-    for (const auto& member : ring->members()) {
-      const auto zone = co_await storage_.peers->zone(member.label);
-      if (zone && holders->set_zone(member.label, Zone::named(*zone)))
-        log::info("node.zone_learned", "label={} zone={}", member.label, *zone);
-    }
+  const auto ring = membership_.ring().get();
+  for (const auto& member : ring->members()) {
+    const auto zone = co_await storage_.peers->zone(member.label);
+    if (zone && holders->set_zone(member.label, Zone::named(*zone)))
+      log::info("node.zone_learned", "label={} zone={}", member.label, *zone);
   }
-}
-
-void Swarm::stop() {
-  scope_.stop_and_wait();
-  scheduler->stop();
-  batcher->stop();
+  co_return Result<>();
 }
 
 net::Task<void> Swarm::reload(const config::NodeConfig& config) {

@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "src/net/scope.h"
+#include "src/net/workers.h"
 #include "src/node/copy_peer.h"
 #include "src/node/origin_pieces.h"
 #include "src/node/storage.h"
@@ -16,8 +16,6 @@ namespace kraken::node {
 
 struct Swarm {
   Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Storage& storage);
-  Result<> start();
-  void stop();
   net::Task<void> reload(const config::NodeConfig& config);
 
   /// Under p2p.encryption `auto`, with authentication: peers may still dial in plaintext until the rollout is finished.
@@ -42,7 +40,7 @@ struct Swarm {
   Membership& membership_;
   Metadata& metadata_;
   Storage& storage_;
-  net::Scope scope_;
+  net::WorkerScope scope_;
 };
 
 }  // namespace kraken::node

@@ -26,17 +26,19 @@ net::Task<std::string> HealthProbe::ask_all() {
   co_return std::string();
 }
 
-net::Task<void> HealthProbe::run() {
-  if (std::ranges::none_of(backends_.places(), [](const auto& place) { return place->must_ready; }))
-    co_return Result<>();
-  for (;;) {
-    KR_CO_TRY(std::string waits_for, co_await ask_all());
-    {
-      const std::scoped_lock lock(mutex_);
-      not_ready_ = std::move(waits_for);
-    }
-    KR_CO_CHECK(co_await net::sleep_for(kInterval));
-  }
+net::Worker HealthProbe::watch() {
+  const bool is_wanted = std::ranges::any_of(backends_.places(), [](const auto& place) { return place->must_ready; });
+  return {.name = "backends.health",
+          .step = [this] { return probe(); },
+          .every = is_wanted ? kInterval : net::Worker::kNever,
+          .first = net::Worker::kAtOnce};
+}
+
+net::Task<void> HealthProbe::probe() {
+  KR_CO_TRY(std::string waits_for, co_await ask_all());
+  const std::scoped_lock lock(mutex_);
+  not_ready_ = std::move(waits_for);
+  co_return Result<>();
 }
 
 std::string HealthProbe::not_ready() const {

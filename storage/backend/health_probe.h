@@ -1,12 +1,12 @@
 #pragma once
 // HealthProbe: whether the backends whose entries say `must_ready` answer. They are asked one at a time, all few
-// seconds; a node is not ready while one of them is silent or refuses the login. Threads: run() on one loop,
+// seconds; a node is not ready while one of them is silent or refuses the login. Threads: the worker on one loop,
 // not_ready() from any.
 
 #include <mutex>
 #include <string>
 
-#include "src/net/task.h"
+#include "src/net/workers.h"
 
 namespace kraken::backend {
 
@@ -16,12 +16,13 @@ class HealthProbe {
  public:
   /// `backends` outlives it.
   explicit HealthProbe(const Backends& backends) : backends_(backends) {}
-  /// Until it is cancelled. Returns at once where no entry wants it.
-  net::Task<void> run();
+  /// A worker that asks them. It rests for good where no entry wants it.
+  net::Worker watch();
   /// Which backend is waited for, and why; empty: none.
   std::string not_ready() const;
 
  private:
+  net::Task<void> probe();
   net::Task<std::string> ask_all();
 
   const Backends& backends_;

@@ -42,24 +42,26 @@ net::Task<void> UpstreamWatch::look(const Place& place, Watched& watched) {
   co_return Result<>();
 }
 
-net::Task<void> UpstreamWatch::run() {
-  std::map<const Place*, Watched> watched;
-  for (;;) {
-    std::vector<const Place*> places = backends_.places();
-    std::erase_if(places, [](const Place* one) {
-      return one->is_written || one->layout.lists_repositories() || one->backend->hub() != nullptr;
-    });
-    std::vector<net::Task<void>> looks;
-    for (const Place* place : places) looks.push_back(look(*place, watched[place]));
-    for (const auto& looked : co_await net::parallel(std::move(looks), 16)) KR_CO_CHECK(looked);
-    {
-      const std::scoped_lock lock(mutex_);
-      unusable_.clear();
-      for (const Place* place : places)
-        if (!watched[place].problem.empty()) unusable_.emplace(place, watched[place]);
-    }
-    KR_CO_CHECK(co_await net::sleep_for(1s));
-  }
+net::Worker UpstreamWatch::watch() {
+  return {.name = "backends.upstreams",
+          .step = [this] { return look_at_all(); },
+          .every = 1s,
+          .first = net::Worker::kAtOnce};
+}
+
+net::Task<void> UpstreamWatch::look_at_all() {
+  std::vector<const Place*> places = backends_.places();
+  std::erase_if(places, [](const Place* one) {
+    return one->is_written || one->layout.lists_repositories() || one->backend->hub() != nullptr;
+  });
+  std::vector<net::Task<void>> looks;
+  for (const Place* place : places) looks.push_back(look(*place, watched_[place]));
+  for (const auto& looked : co_await net::parallel(std::move(looks), 16)) KR_CO_CHECK(looked);
+  const std::scoped_lock lock(mutex_);
+  unusable_.clear();
+  for (const Place* place : places)
+    if (!watched_[place].problem.empty()) unusable_.emplace(place, watched_[place]);
+  co_return Result<>();
 }
 
 std::map<std::string, std::string> UpstreamWatch::problems() const {

@@ -1,12 +1,12 @@
 #pragma once
 // Checks each upstream registry at startup and after a failed request. Runtimes fall back without a word, so nobody
-// else would notice an upstream that cannot be used. Threads: run() on one loop, problems() from any.
+// else would notice an upstream that cannot be used. Threads: the worker on one loop, problems() from any.
 
 #include <map>
 #include <mutex>
 #include <string>
 
-#include "src/net/task.h"
+#include "src/net/workers.h"
 #include "storage/backend/backend.h"
 
 namespace kraken::backend {
@@ -19,8 +19,7 @@ class UpstreamWatch {
   /// `backends` outlives it.
   explicit UpstreamWatch(const Backends& backends) : backends_(backends) {}
 
-  /// Until it is cancelled.
-  net::Task<void> run();
+  net::Worker watch();
   /// A sentence by the backend's name. It stays until a check or another request succeeds.
   std::map<std::string, std::string> problems() const;
 
@@ -32,9 +31,11 @@ class UpstreamWatch {
     bool is_due = true;
     std::string problem{};
   };
+  net::Task<void> look_at_all();
   net::Task<void> look(const Place& place, Watched& watched);
 
   const Backends& backends_;
+  std::map<const Place*, Watched> watched_;  // only the worker uses it
   mutable std::mutex mutex_;
   std::map<const Place*, Watched> unusable_;
 };

@@ -250,31 +250,37 @@ net::Task<void> Joining::reserve(std::string name, AgentNames::Holder holder) {
   co_return Result<>{};
 }
 
-net::Task<void> Joining::reserve_names() {
-  for (;;) {
-    const std::uint64_t seen = has_observed_.version();
-    auto next = [this] {
-      const std::scoped_lock lock(mutex_);
-      return observed_.empty() ? decltype(observed_)::node_type() : observed_.extract(observed_.begin());
-    }();
-    // After a failure, the agent's next heartbeat brings its name back.
-    auto step = next ? reserve(next.key(), next.mapped()) : has_observed_.wait(seen, kForgetEvery);
-    const auto done = co_await std::move(step);
-    if (!done && done.error().code == Code::kCancelled) co_return done;
-  }
+/// After a failure, the agent's next heartbeat brings its name back.
+net::Task<void> Joining::reserve_next() {
+  const auto next = [this] {
+    const std::scoped_lock lock(mutex_);
+    return observed_.empty() ? decltype(observed_)::node_type() : observed_.extract(observed_.begin());
+  }();
+  if (next) co_return co_await reserve(next.key(), next.mapped());
+  co_return Result<>();
 }
 
-net::Task<void> Joining::watch() {
-  Rng rng(random_seed());
-  for (;;) {
-    // Not all nodes at the same moment: one is enough.
-    KR_CO_CHECK(co_await net::sleep_for(
-        kForgetEvery / 2 +
-        Duration(static_cast<Duration::rep>(rng.unit() * static_cast<double>(kForgetEvery.count())))));
-    const WallTime now = system_clock().wall();
-    (void)co_await tokens_.forget(now);  // without a quorum: the next time
-    (void)co_await names_.forget(now, grace_, lifetime_max_);
-  }
+net::Task<void> Joining::forget_ended() {
+  const WallTime now = system_clock().wall();
+  const auto forgot_tokens = co_await tokens_.forget(now);
+  KR_CO_CHECK(co_await names_.forget(now, grace_, lifetime_max_));
+  KR_CO_CHECK(forgot_tokens);
+  co_return Result<>();
+}
+
+void Joining::add_workers(net::WorkerScope& scope) {
+  const auto until_next_name = [this] {
+    const std::scoped_lock lock(mutex_);
+    return observed_.empty() ? net::Worker::kNever : net::Worker::kAtOnce;
+  };
+  scope.add({.name = "agents.reserve_names",
+             .step = [this] { return reserve_next(); },
+             .pause = until_next_name,
+             .woken_by = &has_observed_});
+  // One node is enough, so the jitter keeps them apart.
+  scope.add({.name = "agents.forget",
+             .step = [this] { return forget_ended(); },
+             .pause = [] { return jittered(kForgetEvery * 5 / 4); }});
 }
 
 }  // namespace kraken::access

@@ -14,6 +14,7 @@
 #include "src/core/join_token.h"
 #include "src/net/certificates.h"
 #include "src/net/event.h"
+#include "src/net/workers.h"
 #include "src/node/access/agent_names.h"
 #include "src/node/access/join_tokens.h"
 #include "src/registry/auth/guesses.h"
@@ -72,14 +73,14 @@ class Joining {
 
   /// Notes the certificate of a running agent. One that was issued by hand has not reserved its name by enrolling.
   void observe(const net::PeerCertificate& certificate);
-  /// Reserves the observed names until cancelled.
-  net::Task<void> reserve_names();
 
   JoinTokens& tokens() { return tokens_; }
-  /// Forgets what has ended, every hour until it is cancelled.
-  net::Task<void> watch();
+  /// Adds the workers that reserve the observed names, and that forget what has ended.
+  void add_workers(net::WorkerScope& scope);
 
  private:
+  net::Task<void> reserve_next();
+  net::Task<void> forget_ended();
   /// As whom somebody may join.
   struct Right {
     std::string label;

@@ -12,6 +12,7 @@
 #include "src/node/blobs/backends/backing.h"
 #include "src/node/blobs/upkeep/placement.h"
 #include "src/node/metadata/aliases.h"
+#include "src/node/metadata/pages.h"
 #include "src/node/upkeep/retention.h"
 #include "storage/backend/backends.h"
 
@@ -28,13 +29,11 @@ net::Task<bool> is_unused(metadata::Client& client) {
               co_await client.list_repositories(page.more ? page.repositories.back().str() : "", state::kPageMax));
     for (const Repository& repository : page.repositories) {
       if (repository.str().starts_with("kraken/")) continue;
-      metadata::TagsPage tags;
-      do {
-        KR_CO_TRY(tags,
-                  co_await client.list_tags(repository, tags.more ? tags.tags.back().tag.str() : "", state::kPageMax));
+      for (auto pages = tag_pages(client, repository); pages.has_next();) {
+        KR_CO_TRY(const auto tags, co_await pages.next());
         if (std::ranges::any_of(tags.tags, [](const auto& tag) { return !tag.row.provenance.is_imported(); }))
           co_return false;
-      } while (tags.more && !tags.tags.empty());
+      }
     }
   } while (page.more && !page.repositories.empty());
   co_return true;

@@ -129,23 +129,25 @@ struct Service::Supervisor {
   }
 };
 
-Service::Service(Cluster cluster, LocalState& state, metadata::SettingsFollower& settings, net::Executor executor)
-    : cluster_(std::move(cluster)), state_(state), settings_(settings), scope_(std::move(executor)) {
+Service::Service(Cluster cluster, LocalState& state, metadata::SettingsFollower& settings, net::Workers& workers,
+                 net::Executor executor)
+    : cluster_(std::move(cluster)),
+      state_(state),
+      settings_(settings),
+      scope_(workers, std::move(executor), net::StopStage::kFirst) {
   publish_metrics();
-}
-
-void Service::start() {
   const auto listener = [this](const auto& changes) {
     state_.apply(changes);
     publish_metrics();
   };
-  scope_.spawn("backup.state", settings_.follow(cluster_.metadata.settings(), metadata::kBackupState.prefix, listener));
+  scope_.add(settings_.follow(cluster_.metadata.settings(), metadata::kBackupState.prefix, listener));
+  scope_.finish_with([this] { return cancel_operations(); });
 }
 
-void Service::stop() {
+net::Task<> Service::cancel_operations() {
   is_stopping_ = true;
   changed_.notify();
-  scope_.stop_and_wait();
+  co_return Result<>();
 }
 
 net::Task<Json> Service::run(std::string operation, Job& job) {

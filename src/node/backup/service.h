@@ -8,7 +8,7 @@
 #include "src/api/messages/backup_request.h"
 #include "src/net/event.h"
 #include "src/net/file_pool.h"
-#include "src/net/scope.h"
+#include "src/net/workers.h"
 #include "src/node/backup/cluster.h"
 #include "src/node/backup/state.h"
 #include "src/node/metadata/settings_follower.h"
@@ -30,13 +30,12 @@ struct Problem {
 
 class Service {
  public:
-  /// The references outlive the service.
-  Service(Cluster cluster, LocalState& state, metadata::SettingsFollower& settings, net::Executor executor);
+  /// The references outlive the service. Stopping `workers` cancels operations, which release the lease while the
+  /// runner stops.
+  Service(Cluster cluster, LocalState& state, metadata::SettingsFollower& settings, net::Workers& workers,
+          net::Executor executor);
 
-  void start();
   jobs::ClusterSchedule schedule();
-  /// Cancels operations, which release the lease while the runner stops. Not on a loop.
-  void stop();
   /// `agents` lists those that report to this node.
   void add_routes(http::Router& router, std::function<std::vector<AgentAddress>()> agents);
 
@@ -54,6 +53,7 @@ class Service {
   struct Supervisor;
 
   net::Task<> release(std::string operation, const Job& job, std::optional<Error> error);
+  net::Task<> cancel_operations();
   net::Task<bool> is_due();
   net::Task<> run_scheduled(jobs::Run& own);
   /// In Unix seconds; 0 without a schedule.
@@ -68,7 +68,7 @@ class Service {
   net::Event changed_;  // the node is stopping, or an operation has ended
   std::mutex mutex_;
   std::set<std::string> written_backends_;  // by mutex_
-  net::Scope scope_;
+  net::WorkerScope scope_;
 };
 
 }  // namespace kraken::backup

@@ -45,9 +45,13 @@ Service::Service(Options options, const ring::CurrentRing& ring, blob::Store& st
       describer(impl_->describer),
       collector(impl_->collector) {
   counters();  // served from the start
-  if (impl_->options.backends != nullptr) impl_->scope().spawn("blobs.losses", cache.watch_losses());
-  impl_->scope().spawn("blobs.sweep", uploads.sweep());
-  impl_->scope().spawn("blobs.room", disk.watch_room());
+}
+
+void Service::add_workers(net::WorkerScope& scope) {
+  using std::chrono::seconds;
+  scope.add({.name = "blobs.room", .step = [this] { return disk.check_room(); }, .every = seconds(2)});
+  scope.add({.name = "blobs.sweep", .step = [this] { return uploads.sweep(); }, .every = seconds(30)});
+  if (impl_->options.backends != nullptr) scope.add({.name = "blobs.losses", .step = [this] { return cache.check_losses(); }, .every = seconds(5)});
 }
 
 Service::~Service() = default;

@@ -21,6 +21,7 @@
 
 #include "src/base/clock.h"
 #include "src/base/error.h"
+#include "src/net/workers.h"
 #include "src/node/blobs/peers.h"
 #include "src/core/digest.h"
 #include "src/core/digest_name.h"
@@ -160,6 +161,8 @@ class Service {
   ~Service();
   Service(const Service&) = delete;
   Service& operator=(const Service&) = delete;
+  /// REQUIRES: the scope stops before this service.
+  void add_workers(net::WorkerScope& scope);
   /// Sessions end, transfers are cancelled and joined. Not on a loop. REQUIRES: no other method runs or will.
   void stop();
 

@@ -1,7 +1,7 @@
 #include "src/node/migrations/count_usage.h"
 
 #include "src/node/metadata/client_ask.h"
-#include "src/node/upkeep/scan_pace.h"
+#include "src/node/metadata/pages.h"
 
 namespace kraken::migrations {
 namespace {
@@ -24,11 +24,12 @@ net::Task<state::SizedManifest> with_sizes(metadata::Client& metadata, state::Ma
 }
 
 net::Task<> count_pages(metadata::Client& metadata, metadata::ShardId shard, std::uint64_t uncounted_at) {
-  tasks::ScanPace pace;
   state::CountManifests command;
   std::size_t sizes = 0;
-  for (state::ListManifests query{.uncounted = true};;) {
-    KR_CO_TRY(auto page, co_await ask(metadata, shard, query, Read::kLinearizable));
+  const state::ListManifests all{.uncounted = true};
+  for (metadata::Pages pages(metadata, shard, all, Read::kLinearizable, metadata::Pace::kBackground);
+       pages.has_next();) {
+    KR_CO_TRY(auto page, co_await pages.next());
     for (state::ManifestUse& use : page.manifests) {
       KR_CO_TRY(auto sized, co_await with_sizes(metadata, std::move(use)));
       sizes += sized.sizes.size();
@@ -37,9 +38,6 @@ net::Task<> count_pages(metadata::Client& metadata, metadata::ShardId shard, std
       KR_CO_CHECK(co_await metadata.propose_to(shard, std::exchange(command, {})));
       sizes = 0;
     }
-    if (!page.last) break;
-    query.after = std::move(page.last);
-    KR_CO_CHECK(co_await pace.rest());
   }
   command.completes = uncounted_at;
   KR_CO_CHECK(co_await metadata.propose_to(shard, command));

@@ -1,6 +1,7 @@
 #include "src/node/migrations/deletion_pause.h"
 
 #include "src/net/parallel.h"
+#include "src/node/metadata/pages.h"
 #include "src/node/migrations/migrations.h"
 #include "src/node/upkeep/garbage_run.h"
 
@@ -26,11 +27,10 @@ net::Task<bool> is_paused(metadata::Client& client) {
   co_return setting.exists();
 }
 
-}  // namespace
-
 net::Task<> postpone_collection(metadata::Client& client, metadata::ShardId shard) {
-  for (state::ListTasks query{.runnable = false, .kind = state::TaskKind::kCollect, .after = {}};;) {
-    KR_CO_TRY(const auto page, co_await client.list_tasks(shard, query));
+  const state::ListTasks all{.runnable = false, .kind = state::TaskKind::kCollect, .after = {}};
+  for (metadata::Pages pages(client, shard, all, metadata::Read::kLocal); pages.has_next();) {
+    KR_CO_TRY(const auto page, co_await pages.next());
     std::vector<net::Task<>> changes;
     for (const state::Task& task : page.tasks)
       if (task.key.due < page.now + kPostponedBy / 2) changes.push_back(postpone(client, shard, task));
@@ -41,8 +41,22 @@ net::Task<> postpone_collection(metadata::Client& client, metadata::ShardId shar
     // `kraken gc run` may have passed this shard meanwhile.
     KR_CO_TRY(const bool is_still_paused, co_await is_paused(client));
     if (!is_still_paused) co_return co_await tasks::apply_hold(client, shard);
-    query.after = page.tasks.back().key;
   }
+  co_return Result<>();
+}
+
+}  // namespace
+
+net::Task<bool> keep_collection_postponed(metadata::Client& client) {
+  if (client.is_upgrade_finished()) co_return true;
+  KR_CO_TRY(const bool is_still_paused, co_await is_paused(client));
+  Result<bool> result = !is_still_paused;
+  for (std::uint32_t i = 0; is_still_paused && i < client.shards().count(); ++i) {
+    const auto done = co_await postpone_collection(client, client.shards().at(i));
+    if (!done) result = std::unexpected(done.error());
+    if (!done && done.error().code == Code::kCancelled) break;
+  }
+  co_return result;
 }
 
 net::Task<> resume_deletion(metadata::Client& client, const metadata::SettingsFollower& followed) {

@@ -5,8 +5,8 @@
 
 namespace kraken::migrations {
 
-/// Nodes of 0.6.0 ignore the setting kDeletionPaused. So while they may run, this moves the shard's collection tasks
-/// years ahead. `kraken gc run` of either release brings them back. Does nothing without that setting.
-net::Task<> postpone_collection(metadata::Client& client, metadata::ShardId shard);
+/// Nodes of 0.6.0 ignore the setting kDeletionPaused, and may lead any shard. So this moves all collection tasks years
+/// ahead; `kraken gc run` of either release brings them back. Returns true once the pause or the upgrade has ended.
+net::Task<bool> keep_collection_postponed(metadata::Client& client);
 
 }  // namespace kraken::migrations

@@ -1,8 +1,8 @@
 #include "src/node/migrations/import_elsewhere.h"
 
 #include "src/node/metadata/catalog.h"
-#include "src/node/metadata/client_ask.h"
 #include "src/node/metadata/image.h"
+#include "src/node/metadata/pages.h"
 
 namespace kraken::migrations {
 namespace {
@@ -26,16 +26,15 @@ net::Task<> import_tag(metadata::Client& client, Repository repository, TagName 
 
 net::Task<> import_elsewhere(metadata::Client& client, metadata::ShardId shard) {
   Result<> result;
-  for (state::ListElsewhere question;;) {
-    KR_CO_TRY(const auto page, co_await ask(client, shard, question, metadata::Read::kLinearizable));
-    if (page.tags.empty()) co_return result;
+  for (metadata::Pages pages(client, shard, state::ListElsewhere(), metadata::Read::kLinearizable); pages.has_next();) {
+    KR_CO_TRY(const auto page, co_await pages.next());
     for (const auto& [repository, tag] : page.tags) {
       auto imported = co_await import_tag(client, repository, tag);
       if (!imported && imported.error().code == Code::kCancelled) co_return imported;
       if (!imported) result = std::move(imported);
     }
-    question.after = page.tags.back();
   }
+  co_return result;
 }
 
 }  // namespace kraken::migrations

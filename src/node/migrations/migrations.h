@@ -9,7 +9,7 @@
 
 #include "config/config.h"
 #include "src/net/loop.h"
-#include "src/net/scope.h"
+#include "src/net/workers.h"
 #include "src/node/metadata/manifest_push.h"
 #include "src/node/metadata/settings_follower.h"
 
@@ -17,7 +17,7 @@ namespace kraken::group {
 class Node;
 }
 namespace kraken::jobs {
-class Scheduler;
+class Leadership;
 }
 
 namespace kraken::migrations {
@@ -33,8 +33,8 @@ Result<> check_rules(const config::Access& access, const kv::View& store);
 
 /// What a cluster below version 7 applies while it has logins and no rule: users push and overwrite, agents pull.
 std::vector<config::AccessRule> default_rules();
-/// Removes, at version 7, the settings that marked stored copies of those rules.
-net::Task<> drop_default_marks(metadata::Client& client);
+/// Removes, at version 7, one of the settings that marked stored copies of those rules. True if none is left.
+net::Task<bool> drop_default_marks(metadata::Client& client);
 
 /// Why nothing is deleted while the setting kDeletionPaused exists.
 inline constexpr std::string_view kPausedSinceUpgrade =
@@ -51,7 +51,7 @@ struct Deps {
   group::Node& groups;
   metadata::Port& port;
   metadata::Client& client;
-  const jobs::Scheduler& scheduler;
+  const jobs::Leadership& leadership;
   metadata::ManifestReader read;
   /// Waits a few seconds until all nodes enforce the setting with this name, and returns those that do not.
   std::function<net::Task<std::vector<std::string>>(std::string name)> await_setting;
@@ -60,21 +60,17 @@ struct Deps {
 /// Raises the cluster, then runs each migration on the shards that this node leads.
 class Runner {
  public:
-  Runner(Deps deps, net::Loop& loop) : deps_(std::move(deps)), scope_(loop.executor()) {}
-
-  void start() { scope_.spawn("migrations", run()); }
-  /// Not on the loop. Repeating it is harmless.
-  void stop() { scope_.stop_and_wait(); }
+  Runner(Deps deps, net::Workers& workers, net::Loop& loop);
 
  private:
   /// True once the shard is done; false if it waits for other shards.
   using Step = std::function<net::Task<bool>(metadata::ShardId)>;
 
-  net::Task<> run();
-  net::Task<> run_on_led_shards(std::string_view name, Step step) const;
+  net::Task<bool> raise();
+  void add_for_led_shards(std::string_view name, Step step);
 
   const Deps deps_;
-  net::Scope scope_;  // last
+  net::WorkerScope scope_;  // last
 };
 
 }  // namespace kraken::migrations

@@ -7,12 +7,10 @@
 #include "consensus/group/node.h"
 #include "consensus/group/system_state.h"
 #include "src/base/log.h"
-#include "src/net/deadline.h"
 
 namespace kraken::migrations {
 namespace {
 
-using namespace std::chrono_literals;
 using group::kPreviousVersion;
 
 /// Records what only the old version can tell. This comes before the raise, so that no kill can lose it.
@@ -28,6 +26,8 @@ net::Task<> record_origin(const Deps& deps, std::uint32_t version) {
   co_return Result<>();
 }
 
+}  // namespace
+
 net::Task<> raise_if_all_connected(const Deps& deps) {
   const group::Rollout rollout = deps.groups.membership().rollout;
   if (rollout.next != kPreviousVersion || !rollout.waits_for.empty()) co_return Result<>();
@@ -36,8 +36,6 @@ net::Task<> raise_if_all_connected(const Deps& deps) {
   log::info("migration.raised", "from={} to={}", rollout.version, kPreviousVersion);
   co_return Result<>();
 }
-
-}  // namespace
 
 Result<> check_raised(const group::Node& groups) {
   const auto ring = groups.ring();
@@ -58,16 +56,6 @@ std::string why_not_raised(const group::Node& groups) {
   return fmt::format(
       "the stored data is of cluster version {}, and is upgraded once every node runs this release; waiting for: {}",
       ring->version, fmt::join(waits_for, "; "));
-}
-
-net::Task<> raise_cluster(const Deps& deps) {
-  while (!check_raised(deps.groups)) {
-    const auto raised = co_await raise_if_all_connected(deps);
-    if (!raised && raised.error().code == Code::kCancelled) co_return raised;
-    if (!raised) log::warn("migration.failed", "name=raise error=\"{}\"", raised.error().to_string());
-    KR_CO_CHECK(co_await net::sleep_for(raised ? 200ms : 1s));
-  }
-  co_return Result<>();
 }
 
 }  // namespace kraken::migrations

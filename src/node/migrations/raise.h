@@ -5,7 +5,7 @@
 
 namespace kraken::migrations {
 
-/// Returns once the cluster is at that version or above, whichever node has raised it. Fails only when cancelled.
-net::Task<> raise_cluster(const Deps& deps);
+/// Raises it if all nodes are connected. REQUIRES: check_raised() has failed.
+net::Task<> raise_if_all_connected(const Deps& deps);
 
 }  // namespace kraken::migrations

@@ -1,15 +1,13 @@
 #include <map>
 
-#include "src/base/backoff.h"
 #include "src/base/log.h"
-#include "src/net/deadline.h"
 #include "src/node/metadata/client_ask.h"
 #include "src/node/migrations/count_usage.h"
 #include "src/node/migrations/deletion_pause.h"
 #include "src/node/migrations/import_elsewhere.h"
 #include "src/node/migrations/raise.h"
 #include "src/node/migrations/walk.h"
-#include "src/node/work/scheduler.h"
+#include "src/node/work/leadership.h"
 
 namespace kraken::migrations {
 namespace {
@@ -21,6 +19,7 @@ constexpr Duration kLookInterval = 2s;
 /// A node of 0.6.0 that hears of the raise late may write an old row after the migration has passed its shard.
 constexpr Duration kRecheck = 10min;
 constexpr Backoff kRetry{kLookInterval, 10min};
+constexpr net::Worker::FailureLog kFailed{log::Level::kWarn, "migration.failed"};
 
 net::Task<bool> to_its_end(net::Task<> migration) {
   KR_CO_CHECK(co_await std::move(migration));
@@ -33,19 +32,40 @@ net::Task<bool> walk_unless_references_lost(const Deps& deps, ShardId shard) {
   co_return co_await walk_shard(deps.client, deps.read, shard);
 }
 
-/// Covers all shards, because nodes of 0.6.0 may lead them. Ends with the pause, or with the way back.
-net::Task<> keep_collection_postponed(metadata::Client& client) {
-  while (!client.is_upgrade_finished()) {
-    const auto paused = co_await client.settings().get(metadata::kDeletionPaused.of());
-    if (paused && !paused->exists()) break;
-    for (std::uint32_t i = 0; paused && i < client.shards().count(); ++i) {
-      const auto done = co_await postpone_collection(client, client.shards().at(i));
-      if (!done && done.error().code == Code::kCancelled) co_return done;
-      if (!done) log::warn("migration.failed", "name=pause error=\"{}\"", done.error().to_string());
-    }
-    KR_CO_CHECK(co_await net::sleep_for(kLookInterval));
-  }
+using Round = std::function<net::Task<bool>()>;
+
+net::Task<> run_unless_done(const Round& round, bool& is_done) {
+  if (is_done) co_return Result<>();
+  KR_CO_TRY(is_done, co_await round());
   co_return Result<>();
+}
+
+/// A worker that repeats `round` until it returns true.
+net::Worker until_done(std::string name, Duration every, Round round) {
+  const auto is_done = std::make_shared<bool>(false);
+  return {.name = std::move(name),
+          .step = [round, is_done] { return run_unless_done(round, *is_done); },
+          .pause = [every, is_done] { return *is_done ? net::Worker::kNever : every; },
+          .first = net::Worker::kAtOnce,
+          .retry = Backoff{1s, kLookInterval},
+          .on_failure = kFailed};
+}
+
+/// A shard that fails does not hold up the others.
+net::Task<> migrate_shards(std::vector<ShardId> shards, std::string_view name,
+                           const std::function<net::Task<bool>(ShardId)>& step,
+                           std::map<ShardId, MonotonicTime>& done_until) {
+  Result<> result;
+  for (const ShardId shard : shards) {
+    if (system_clock().monotonic() < done_until[shard]) continue;
+    const auto is_done = co_await step(shard);
+    if (!is_done) result = std::unexpected(is_done.error().within(fmt::format("shard {}", shard.value())));
+    if (!is_done && is_done.error().code == Code::kCancelled) break;
+    if (!is_done.value_or(false)) continue;
+    done_until[shard] = system_clock().monotonic() + kRecheck;
+    log::debug("migration.done", "name={} shard={}", name, shard.value());
+  }
+  co_return result;
 }
 
 }  // namespace
@@ -58,40 +78,36 @@ net::Task<bool> is_migrated(metadata::Client& client, ShardId shard) {
   co_return usage.upkeep.has_value() && usage.upkeep->uncounted_at == 0;
 }
 
-/// Each migration has a task of its own, so that one that waits for a backend holds up no other.
-net::Task<> Runner::run() {
-  KR_CO_CHECK(co_await raise_cluster(deps_));
-  const auto spawn = [this](std::string_view name, Step step) {
-    scope_.spawn("migrations.step", run_on_led_shards(name, std::move(step)));
-  };
-  spawn("walk", std::bind_front(walk_unless_references_lost, std::cref(deps_)));
-  spawn("usage", [this](ShardId shard) { return to_its_end(count_manifests(deps_.client, shard)); });
-  if (deps_.client.options().importer != nullptr)
-    spawn("elsewhere", [this](ShardId shard) { return to_its_end(import_elsewhere(deps_.client, shard)); });
-  scope_.spawn("migrations.marks", drop_default_marks(deps_.client));
-  co_return co_await keep_collection_postponed(deps_.client);
+Runner::Runner(Deps deps, net::Workers& workers, net::Loop& loop)
+    : deps_(std::move(deps)), scope_(workers, loop.executor(), net::StopStage::kFirst) {
+  scope_.add(until_done("migrations.raise", 200ms, [this] { return raise(); }));
 }
 
-net::Task<> Runner::run_on_led_shards(std::string_view name, Step step) const {
-  std::map<ShardId, MonotonicTime> done_until;
-  for (std::uint32_t failed_rounds = 0;;) {
-    KR_CO_CHECK(co_await net::sleep_for(kRetry.after(failed_rounds)));
-    bool has_failed = false;
-    for (const auto& [shard, since] : deps_.scheduler.led()) {
-      if (system_clock().monotonic() < done_until[shard]) continue;
-      const auto is_done = co_await step(shard);
-      if (!is_done && is_done.error().code == Code::kCancelled) co_return std::unexpected(is_done.error());
-      if (!is_done) {
-        has_failed = true;
-        log::warn("migration.failed", "name={} shard={} error=\"{}\"", name, shard.value(),
-                  is_done.error().to_string());
-      } else if (*is_done) {
-        done_until[shard] = system_clock().monotonic() + kRecheck;
-        log::debug("migration.done", "name={} shard={}", name, shard.value());
-      }
-    }
-    failed_rounds = has_failed ? failed_rounds + 1 : 0;
+/// Each migration has a worker of its own, so that one that waits for a backend holds up no other.
+net::Task<bool> Runner::raise() {
+  if (!check_raised(deps_.groups)) {
+    KR_CO_CHECK(co_await raise_if_all_connected(deps_));
+    co_return false;
   }
+  add_for_led_shards("walk", std::bind_front(walk_unless_references_lost, std::cref(deps_)));
+  add_for_led_shards("usage", [this](ShardId shard) { return to_its_end(count_manifests(deps_.client, shard)); });
+  if (deps_.client.options().importer != nullptr)
+    add_for_led_shards("elsewhere",
+                       [this](ShardId shard) { return to_its_end(import_elsewhere(deps_.client, shard)); });
+  scope_.add(until_done("migrations.marks", 10s, [this] { return drop_default_marks(deps_.client); }));
+  scope_.add(until_done("migrations.pause", kLookInterval, [this] { return keep_collection_postponed(deps_.client); }));
+  co_return true;
+}
+
+void Runner::add_for_led_shards(std::string_view name, Step step) {
+  auto round = [this, name, step, done_until = std::map<ShardId, MonotonicTime>()]() mutable {
+    return migrate_shards(deps_.leadership.shards(), name, step, done_until);
+  };
+  scope_.add({.name = fmt::format("migrations.{}", name),
+              .step = std::move(round),
+              .every = kLookInterval,
+              .retry = kRetry,
+              .on_failure = kFailed});
 }
 
 }  // namespace kraken::migrations

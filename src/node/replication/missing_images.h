@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "src/net/loop.h"
+#include "src/net/workers.h"
 #include "src/node/blobs/runs.h"
 #include "src/node/blobs/service.h"
 #include "src/node/replication/replication.h"
@@ -23,18 +24,17 @@ class MissingImages {
     std::size_t running_max = 8;                    // images at a time, of all pushes
     std::size_t asked_max = 100;                    // images of one push
   };
-  MissingImages(Options options, Replication& replication, blobs::Service& blobs, net::Loop& loop)
+  MissingImages(Options options, Replication& replication, blobs::Service& blobs, net::Workers& workers,
+                net::Loop& loop)
       : options_(options),
         replication_(replication),
         blobs_(blobs),
         loop_(loop),
         places_(options.running_max, options.asked_max),
-        scope_(loop.executor()) {}
+        scope_(workers, loop.executor()) {}
 
   /// metadata::ClientOptions::from_remotes.
   net::Task<std::string> get(metadata::MissingImages missing);
-  /// Not on a loop. Repeating it is harmless.
-  void stop() { scope_.stop_and_wait(); }
 
  private:
   struct Asked;
@@ -60,7 +60,7 @@ class MissingImages {
   net::Loop& loop_;
   net::Semaphore places_;
   blobs::Runs runs_;
-  net::Scope scope_;  // last
+  net::WorkerScope scope_;  // last
 };
 
 }  // namespace kraken::remotes

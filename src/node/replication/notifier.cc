@@ -5,8 +5,7 @@
 #include <set>
 
 #include "src/base/log.h"
-#include "src/net/event.h"
-#include "src/net/scope.h"
+#include "src/node/metadata/pages.h"
 #include "src/node/replication/endpoint_client.h"
 #include "src/node/upkeep/failure_board.h"
 
@@ -30,12 +29,18 @@ struct Notifier::Impl {
     EndpointClient client;
     std::set<ShardId> due = {};                                                   // that may have something to tell
     ShardId last{};                                                               // that was looked at
+    MonotonicTime look_at{};                                                      // when every led shard is due again
     std::map<std::pair<ShardId, metadata::state::TaskKey>, int> rejections = {};  // at most kRejectedMax
   };
 
   Impl(Options options_, const Endpoints& endpoints_, metadata::Client& metadata_, http::Client& client,
-       net::Loop& loop_)
-      : options(std::move(options_)), endpoints(endpoints_), metadata(metadata_), loop(loop_), scope(loop_.executor()) {
+       jobs::Leadership& leadership_, net::Workers& workers, net::Loop& loop_)
+      : options(std::move(options_)),
+        endpoints(endpoints_),
+        metadata(metadata_),
+        leadership(leadership_),
+        loop(loop_),
+        scope(workers, loop_.executor()) {
     for (const Endpoint& endpoint : endpoints.all()) {
       auto made = EndpointClient::make(endpoint, client, options.retry);
       if (!made) {
@@ -44,10 +49,16 @@ struct Notifier::Impl {
         continue;
       }
       lanes.push_back(std::make_unique<Lane>(*std::move(made)));
+      add_worker(*lanes.back());
     }
+    scope.add(
+        leadership_.follow("notifications.leadership", [this](ShardId shard, bool /*leads*/) { mark_due(shard); }));
+    scope.add({.name = "notifications.unknown", .step = [this] { return drop_unknown(); }, .every = kUnknownKeep});
   }
 
-  net::Task<void> run(Lane& lane);
+  void add_worker(Lane& lane);
+  void mark_due(ShardId shard);
+  net::Task<void> tell_next(Lane& lane);
   net::Task<void> tell(Lane& lane, ShardId shard);
   net::Task<void> send(Lane& lane, ShardId shard, const Task& task, Duration age) const;
   net::Task<void> finish(ShardId shard, const Task& task) const;
@@ -56,55 +67,60 @@ struct Notifier::Impl {
   const Options options;
   const Endpoints& endpoints;
   metadata::Client& metadata;
+  const jobs::Leadership& leadership;
   net::Loop& loop;
   net::Event event;
   tasks::FailureBoard board;
   std::vector<std::unique_ptr<Lane>> lanes;
-  std::set<ShardId> led;
-  net::Scope scope;  // last
+  net::WorkerScope scope;  // last
 };
 
-net::Task<void> Notifier::Impl::run(Lane& lane) {
-  for (;;) {
-    const std::uint64_t seen = event.version();
-    std::optional<Duration> rest;
-    while (!lane.due.empty() && !rest) {
-      auto next = lane.due.upper_bound(lane.last);
-      if (next == lane.due.end()) next = lane.due.begin();
-      const ShardId shard = lane.last = *next;
-      lane.due.erase(next);
-      if (!led.contains(shard) || metadata.pauses().outbound) continue;
-      const auto done = co_await tell(lane, shard);
-      const auto& endpoint = lane.client.endpoint().settings;
-      const std::string key = fmt::format("{}/{}", endpoint.name, shard.value());
-      if (done) {
-        board.resolve(key);
-        continue;
-      }
-      if (done.error().code == Code::kCancelled) co_return done;
-      rest = lane.client.failed(done.error());
-      board.report(key, fmt::format("events for webhook {} are delayed: {}", endpoint.name, done.error().detail),
-                   *rest + std::chrono::minutes(1));
-      lane.due.insert(shard);
-    }
-    if (rest) {
-      KR_CO_CHECK(co_await net::sleep_for(*rest));
-      continue;
-    }
-    const auto waited = co_await event.wait(seen, options.look_interval);
-    if (!waited && waited.error().code == Code::kCancelled) co_return waited;
-    if (!waited) lane.due = led;
+void Notifier::Impl::add_worker(Lane& lane) {
+  const auto pause = [&lane] {
+    return lane.due.empty() ? lane.look_at - system_clock().monotonic() : net::Worker::kAtOnce;
+  };
+  scope.add({.name = "notifications/" + lane.client.endpoint().settings.name,
+             .step = [this, &lane] { return tell_next(lane); },
+             .pause = pause,
+             .woken_by = &event});
+}
+
+void Notifier::Impl::mark_due(ShardId shard) {
+  if (!leadership.leads(shard)) return;
+  for (const auto& lane : lanes) lane->due.insert(shard);
+  event.notify();
+}
+
+/// Takes the due shards in turn. The step includes the rest after a failure, because new events must not shorten it.
+net::Task<void> Notifier::Impl::tell_next(Lane& lane) {
+  if (const MonotonicTime now = system_clock().monotonic(); now >= lane.look_at) {
+    for (const ShardId led : leadership.shards()) lane.due.insert(led);
+    lane.look_at = now + options.look_interval;
   }
+  if (lane.due.empty()) co_return Result<>();
+  auto next = lane.due.upper_bound(lane.last);
+  if (next == lane.due.end()) next = lane.due.begin();
+  const ShardId shard = lane.last = *next;
+  lane.due.erase(next);
+  if (!leadership.leads(shard) || metadata.pauses().outbound) co_return Result<>();
+  const auto done = co_await tell(lane, shard);
+  const auto& endpoint = lane.client.endpoint().settings;
+  const std::string key = fmt::format("{}/{}", endpoint.name, shard.value());
+  if (done) board.resolve(key);
+  if (done || done.error().code == Code::kCancelled) co_return done;
+  const Duration rest = lane.client.failed(done.error());
+  board.report(key, fmt::format("events for webhook {} are delayed: {}", endpoint.name, done.error().detail),
+               rest + std::chrono::minutes(1));
+  lane.due.insert(shard);
+  co_return co_await net::sleep_for(rest);
 }
 
 /// All that the shard has for the endpoint, in the order in which it happened.
 net::Task<void> Notifier::Impl::tell(Lane& lane, ShardId shard) {
-  metadata::state::ListTasks query{.runnable = true, .kind = TaskKind::kNotify, .after = {}};
+  const metadata::state::ListTasks due{.runnable = true, .kind = TaskKind::kNotify, .after = {}};
   Result<> result;
-  for (bool more = true; more;) {
-    KR_CO_TRY(const auto page, co_await metadata.list_tasks(shard, query));
-    more = page.more && !page.tasks.empty();
-    if (more) query.after = page.tasks.back().key;
+  for (metadata::Pages pages(metadata, shard, due, metadata::Read::kLocal); pages.has_next();) {
+    KR_CO_TRY(const auto page, co_await pages.next());
     for (const Task& task : page.tasks) {
       if (task.row.target_name() != lane.client.endpoint().target()) continue;
       const Duration age = std::max(page.now - task.row.created, Duration::zero());
@@ -160,53 +176,27 @@ net::Task<void> Notifier::Impl::finish(ShardId shard, const Task& task) const {
 
 /// What is left for endpoints that are in the configuration no more.
 net::Task<void> Notifier::Impl::drop_unknown() {
-  for (;;) {
-    KR_CO_CHECK(co_await net::sleep_for(kUnknownKeep));
-    const std::set<ShardId> shards = led;
-    for (const ShardId shard : shards) {
-      const auto page = co_await metadata.list_tasks(shard, {.runnable = true, .kind = TaskKind::kNotify, .after = {}});
-      for (const Task& task : page ? page->tasks : std::vector<Task>()) {
-        const auto names = [&](const Endpoint& endpoint) { return endpoint.target() == task.row.target_name(); };
-        if (std::ranges::any_of(endpoints.all(), names) || page->now - task.row.created < kUnknownKeep) continue;
-        const auto finished = co_await finish(shard, task);
-        if (!finished) break;  // an hour later
-      }
+  Result<> result;
+  for (const ShardId shard : leadership.shards()) {
+    const auto page = co_await metadata.list_tasks(shard, {.runnable = true, .kind = TaskKind::kNotify, .after = {}});
+    if (!page) result = std::unexpected(page.error());
+    for (const Task& task : page ? page->tasks : std::vector<Task>()) {
+      const auto names = [&](const Endpoint& endpoint) { return endpoint.target() == task.row.target_name(); };
+      if (std::ranges::any_of(endpoints.all(), names) || page->now - task.row.created < kUnknownKeep) continue;
+      KR_CO_CHECK(co_await finish(shard, task));
     }
   }
+  co_return result;
 }
 
 Notifier::Notifier(Options options, const Endpoints& endpoints, metadata::Client& metadata, http::Client& client,
-                   net::Loop& loop)
-    : impl_(std::make_shared<Impl>(std::move(options), endpoints, metadata, client, loop)) {}
+                   jobs::Leadership& leadership, net::Workers& workers, net::Loop& loop)
+    : impl_(std::make_shared<Impl>(std::move(options), endpoints, metadata, client, leadership, workers, loop)) {}
 
-Notifier::~Notifier() { stop(); }
-
-void Notifier::start() {
-  for (const auto& lane : impl_->lanes) impl_->scope.spawn("notifications", impl_->run(*lane));
-  impl_->scope.spawn("notifications.unknown", impl_->drop_unknown());
-}
-
-void Notifier::stop() { impl_->scope.stop_and_wait(); }
-
-void Notifier::leadership(ShardId shard, bool leads) {
-  impl_->loop.post([impl = impl_, shard, leads] {
-    if (!leads) {
-      impl->led.erase(shard);
-      return;
-    }
-    impl->led.insert(shard);
-    for (const auto& lane : impl->lanes) lane->due.insert(shard);
-    impl->event.notify();
-  });
-}
+Notifier::~Notifier() { impl_->scope.stop_and_wait(); }  // a posted wake() may keep the Impl for a moment
 
 void Notifier::wake(ShardId shard) {
-  if (impl_->lanes.empty()) return;
-  impl_->loop.post([impl = impl_, shard] {
-    if (!impl->led.contains(shard)) return;
-    for (const auto& lane : impl->lanes) lane->due.insert(shard);
-    impl->event.notify();
-  });
+  if (!impl_->lanes.empty()) impl_->loop.post([impl = impl_, shard] { impl->mark_due(shard); });
 }
 
 std::vector<std::string> Notifier::failures() const { return impl_->board.messages(); }

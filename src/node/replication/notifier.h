@@ -2,7 +2,7 @@
 // Tells endpoints of pushes and deletes, by tasks of the log: at least once, and those of a shard in their order. One
 // that does not answer holds up no other; what it was not told of waits, for at most a week.
 //
-// Threads: one loop; `leadership` and `wake` from any. Lifetime: stop() before the references go.
+// Threads: one loop; `wake` from any. Lifetime: the Workers stop before the references go.
 
 #include <memory>
 #include <string>
@@ -11,6 +11,7 @@
 #include "src/net/loop.h"
 #include "src/node/metadata/client.h"
 #include "src/node/replication/endpoints.h"
+#include "src/node/work/leadership.h"
 
 namespace kraken::remotes {
 
@@ -23,16 +24,11 @@ class Notifier {
     Duration keep = std::chrono::hours(24 * 7);
   };
   Notifier(Options options, const Endpoints& endpoints, metadata::Client& metadata, http::Client& client,
-           net::Loop& loop);
+           jobs::Leadership& leadership, net::Workers& workers, net::Loop& loop);
   ~Notifier();
   Notifier(const Notifier&) = delete;
   Notifier& operator=(const Notifier&) = delete;
 
-  void start();
-  /// Not on the loop. Repeating it is harmless.
-  void stop();
-  /// This node began to serve as the shard's leader, or ceased to.
-  void leadership(metadata::ShardId shard, bool leads);
   /// The shard may have something to tell.
   void wake(metadata::ShardId shard);
   /// The endpoints that keep failing, each with its reason.

@@ -12,25 +12,28 @@ namespace kraken::remotes {
 struct PullEvents::Lane {
   explicit Lane(EndpointClient made) : client(std::move(made)) {}
   EndpointClient client;
+  Duration pause = std::chrono::seconds(1);
   std::mutex mutex;
   std::deque<Event> waiting;  // by mutex
 };
 
-PullEvents::PullEvents(Options options, const Endpoints& endpoints, http::Client& client, net::Loop& loop)
-    : options_(std::move(options)), run_(fmt::format("{:016x}", random_seed())), scope_(loop.executor()) {
+PullEvents::PullEvents(Options options, const Endpoints& endpoints, http::Client& client, net::Workers& workers,
+                       net::Loop& loop)
+    : options_(std::move(options)), run_(fmt::format("{:016x}", random_seed())), scope_(workers, loop.executor()) {
   for (const Endpoint& endpoint : endpoints.all()) {
     if (!endpoint.settings.pulls) continue;
     // Where its URL leads nowhere, the notifier has said so.
-    if (auto made = EndpointClient::make(endpoint, client, options_.retry))
-      lanes_.push_back(std::make_unique<Lane>(*std::move(made)));
+    auto made = EndpointClient::make(endpoint, client, options_.retry);
+    if (!made) continue;
+    Lane& lane = *lanes_.emplace_back(std::make_unique<Lane>(*std::move(made)));
+    scope_.add({.name = "notifications.pulls/" + endpoint.settings.name,
+                .step = [this, &lane] { return step(lane); },
+                .pause = [&lane] { return lane.pause; },
+                .first = options_.interval});
   }
 }
 
-PullEvents::~PullEvents() { stop(); }
-
-void PullEvents::start() {
-  for (const auto& lane : lanes_) scope_.spawn("notifications.pulls", run(*lane));
-}
+PullEvents::~PullEvents() = default;
 
 void PullEvents::add(const Pull& pull) {
   for (const auto& lane : lanes_) {
@@ -53,14 +56,12 @@ void PullEvents::add(const Pull& pull) {
   }
 }
 
-net::Task<void> PullEvents::run(Lane& lane) {
-  for (Duration wait = options_.interval;;) {
-    KR_CO_CHECK(co_await net::sleep_for(wait));
-    wait = options_.interval;
-    const auto told = co_await tell(lane);
-    if (!told && told.error().code == Code::kCancelled) co_return told;
-    if (!told) wait = lane.client.failed(told.error());
-  }
+/// A failed request is no failure of the worker: the endpoint's client logs and counts it, and chooses the pause.
+net::Task<void> PullEvents::step(Lane& lane) {
+  const auto told = co_await tell(lane);
+  const bool has_failed = !told && told.error().code != Code::kCancelled;
+  lane.pause = has_failed ? lane.client.failed(told.error()) : options_.interval;
+  co_return Result<>();
 }
 
 net::Task<void> PullEvents::tell(Lane& lane) {

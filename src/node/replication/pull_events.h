@@ -2,7 +2,7 @@
 // Tells those endpoints of pulls that want it (docs/guides/webhooks.md), from memory: no pull waits for an endpoint,
 // and what does not fit while one fails is dropped.
 //
-// Threads: `add` any; start and stop any but a loop. Lifetime: stop() before the references go.
+// Threads: `add` from any. Lifetime: the Workers stop before the references go; what waits then is lost.
 
 #include <atomic>
 #include <memory>
@@ -12,7 +12,7 @@
 #include "http/client.h"
 #include "src/core/pull.h"
 #include "src/net/loop.h"
-#include "src/net/scope.h"
+#include "src/net/workers.h"
 #include "src/node/replication/endpoints.h"
 
 namespace kraken::remotes {
@@ -26,19 +26,16 @@ class PullEvents {
     std::size_t together_max = 100;               // events in a request
     std::size_t waiting_max = 10'000;             // events for each endpoint
   };
-  PullEvents(Options options, const Endpoints& endpoints, http::Client& client, net::Loop& loop);
+  PullEvents(Options options, const Endpoints& endpoints, http::Client& client, net::Workers& workers, net::Loop& loop);
   ~PullEvents();
   PullEvents(const PullEvents&) = delete;
   PullEvents& operator=(const PullEvents&) = delete;
 
-  void start();
-  /// What waits is lost. Repeating it is harmless.
-  void stop() { scope_.stop_and_wait(); }
   void add(const Pull& pull);
 
  private:
   struct Lane;
-  net::Task<void> run(Lane& lane);
+  net::Task<void> step(Lane& lane);
   /// All that waits.
   net::Task<void> tell(Lane& lane);
 
@@ -46,7 +43,7 @@ class PullEvents {
   const std::string run_;  // of this process: ids of events begin with it
   std::atomic<std::uint64_t> count_{0};
   std::vector<std::unique_ptr<Lane>> lanes_;
-  net::Scope scope_;  // last
+  net::WorkerScope scope_;  // last
 };
 
 }  // namespace kraken::remotes

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "src/base/log.h"
-#include "src/node/metadata/client_ask.h"
+#include "src/node/metadata/pages.h"
 #include "src/node/metadata/replicated.h"
 #include "storage/backend/factory.h"
 
@@ -168,27 +168,21 @@ net::Task<bool> Replication::may_go(Value value, const Remote& remote) const {
   if (!value.subject && !value.is_deleted)
     co_return false;  // the patterns were changed, or another tag of the same push matched
   if (value.subject && remote.matches(value.repository, value.subject->str())) co_return true;
-  std::string after;
-  for (int page = 0; page < kTagPagesMax; ++page) {
-    KR_CO_TRY(const auto found, co_await content_.metadata().list_tags(value.repository, after, kTagPage));
-    if (std::ranges::any_of(found.tags,
-                            [&](const auto& named) { return remote.matches(value.repository, named.tag.str()); }))
-      co_return true;
-    if (!found.more || found.tags.empty()) break;
-    after = found.tags.back().tag.str();
+  auto& client = content_.metadata();
+  const metadata::ShardId shard = client.shards().of(value.repository);
+  const auto matches = [&](const auto& one) { return remote.matches(value.repository, one.tag.str()); };
+  auto tags = tag_pages(client, value.repository, kTagPage);
+  for (int page = 0; page < kTagPagesMax && tags.has_next(); ++page) {
+    KR_CO_TRY(const auto found, co_await tags.next());
+    if (std::ranges::any_of(found.tags, matches)) co_return true;
   }
   if (value.manifest && !value.is_deleted) co_return false;
   // The tags that took it there may have been deleted too.
-  auto& client = content_.metadata();
-  metadata::state::ListDeletedTags question{.repository = value.repository, .only = {}, .after = {}};
-  for (int page = 0; page < kTagPagesMax; ++page) {
-    KR_CO_TRY(const auto found, co_await metadata::ask(client, client.shards().of(value.repository), question,
-                                                       metadata::Read::kLinearizable));
-    if (std::ranges::any_of(found.tags,
-                            [&](const auto& one) { return remote.matches(value.repository, one.tag.str()); }))
-      co_return true;
-    if (!found.more) break;
-    question.after = found.tags.back().tag.str();
+  metadata::Pages deleted(client, shard, metadata::state::ListDeletedTags{value.repository, {}, {}},
+                          metadata::Read::kLinearizable);
+  for (int page = 0; page < kTagPagesMax && deleted.has_next(); ++page) {
+    KR_CO_TRY(const auto found, co_await deleted.next());
+    if (std::ranges::any_of(found.tags, matches)) co_return true;
   }
   co_return false;
 }

@@ -2,7 +2,7 @@
 
 #include "src/core/repository_pattern.h"
 #include "src/net/parallel.h"
-#include "src/node/metadata/client_ask.h"
+#include "src/node/metadata/pages.h"
 
 namespace kraken::teams {
 namespace {
@@ -13,30 +13,25 @@ constexpr std::size_t kReadsAtOnce = 16;
 
 net::Task<> add_stored(metadata::Client& metadata, metadata::ShardId shard, std::string prefix, metadata::Read read,
                        std::vector<Usage>& all) {
-  for (state::ListUsages query{prefix};;) {
-    KR_CO_TRY(const auto page, co_await ask(metadata, shard, query, read));
-    for (const auto& [repository, row] : page.usages)
-      all.push_back({.name = repository.str(),
-                     .stored_bytes = row.bytes,
-                     .manifests = row.manifests,
-                     .cached_manifests = row.imported});
-    if (page.usages.size() < state::kPageMax) co_return Result<>();
-    query.after = page.usages.back().repository;
-  }
+  const auto add = [&all](const state::NamedUsage& usage) {
+    const auto& [repository, row] = usage;
+    all.push_back({.name = repository.str(),
+                   .stored_bytes = row.bytes,
+                   .manifests = row.manifests,
+                   .cached_manifests = row.imported});
+  };
+  return for_each_row(metadata::Pages(metadata, shard, state::ListUsages{std::move(prefix)}, read), add);
 }
 
 net::Task<> add_garbage(metadata::Client& metadata, metadata::ShardId shard, state::ListGarbage query,
                         metadata::Read read, const RepositoryPattern& pattern, Garbage& garbage) {
-  for (;;) {
-    KR_CO_TRY(const auto page, co_await ask(metadata, shard, query, read));
-    for (const auto& [repository, sum] : page.sums) {
-      if (!pattern.matches(repository)) continue;
-      garbage.bytes[repository.str()] += sum.bytes;
-      garbage.blobs += sum.blobs;
-    }
-    if (page.sums.size() < state::kPageMax) co_return Result<>();
-    query.after = page.sums.back().repository;
-  }
+  const auto add = [&pattern, &garbage](const state::NamedGarbage& one) {
+    const auto& [repository, sum] = one;
+    if (!pattern.matches(repository)) return;
+    garbage.bytes[repository.str()] += sum.bytes;
+    garbage.blobs += sum.blobs;
+  };
+  return for_each_row(metadata::Pages(metadata, shard, std::move(query), read), add);
 }
 
 net::Task<> on_each_shard(const metadata::Shards& shards, std::function<net::Task<>(metadata::ShardId)> work) {

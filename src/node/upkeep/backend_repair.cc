@@ -5,8 +5,8 @@
 
 #include "src/base/log.h"
 #include "src/net/parallel.h"
-#include "src/node/metadata/client_ask.h"
 #include "src/node/metadata/image.h"
+#include "src/node/metadata/pages.h"
 #include "src/node/upkeep/write_back.h"
 #include "storage/backend/backends.h"
 
@@ -57,9 +57,10 @@ net::Task<BackendRepair::Looked> BackendRepair::look(Digest digest, metadata::Bl
 
 net::Task<void> BackendRepair::compare_blobs(bool dry_run) {
   for (std::uint32_t i = 0; i < metadata_.shards().count(); ++i) {
-    metadata::state::ListBlobs query{.after = std::nullopt, .limit = kPage};
-    for (;;) {
-      KR_CO_TRY(const auto page, co_await metadata_.list_blobs(metadata_.shards().at(i), query));
+    const metadata::state::ListBlobs all{.after = std::nullopt, .limit = kPage};
+    for (metadata::Pages pages(metadata_, metadata_.shards().at(i), all, metadata::Read::kLinearizable);
+         pages.has_next();) {
+      KR_CO_TRY(const auto page, co_await pages.next());
       std::vector<net::Task<Looked>> looks;
       for (const metadata::state::NamedBlob& blob : page.blobs)
         if (blob.row.readable() && !blob.row.backends.empty()) looks.push_back(look(blob.digest, blob.row));
@@ -72,8 +73,6 @@ net::Task<void> BackendRepair::compare_blobs(bool dry_run) {
         if (!dry_run) KR_CO_CHECK(co_await metadata_.unbacked(one->digest, one->lost_by));
       }
       count("blobs") += looked.size();
-      if (!page.more || page.blobs.empty()) break;
-      query.after = page.blobs.back().digest;
     }
   }
   co_return Result<>();
@@ -159,10 +158,10 @@ net::Task<void> BackendRepair::add_task(Repository repository, std::optional<met
 net::Task<void> BackendRepair::compare_untagged(bool dry_run) {
   const bool any_lost = count("blobs_lost") > 0;
   for (std::uint32_t i = 0; i < metadata_.shards().count(); ++i) {
-    metadata::state::ListUntagged question{.after = std::nullopt, .limit = kPage};
-    for (;;) {
-      KR_CO_TRY(const auto page,
-                co_await metadata::ask(metadata_, metadata_.shards().at(i), question, metadata::Read::kLinearizable));
+    const metadata::state::ListUntagged all{.after = std::nullopt, .limit = kPage};
+    for (metadata::Pages pages(metadata_, metadata_.shards().at(i), all, metadata::Read::kLinearizable);
+         pages.has_next();) {
+      KR_CO_TRY(const auto page, co_await pages.next());
       for (const metadata::state::NamedManifest& one : page.manifests) {
         KR_CO_TRY(const bool is_missing, co_await is_unrecorded(one.repository, one.manifest));
         KR_CO_CHECK(last_->check());
@@ -171,8 +170,6 @@ net::Task<void> BackendRepair::compare_untagged(bool dry_run) {
         if ((is_missing || any_lost) && !dry_run)
           KR_CO_CHECK(co_await add_task(one.repository, std::nullopt, one.manifest));
       }
-      if (!page.last) break;
-      question.after = page.last;
     }
   }
   co_return Result<>();
@@ -182,16 +179,14 @@ net::Task<void> BackendRepair::compare_tags(bool dry_run) {
   for (std::string last_repository;;) {
     KR_CO_TRY(const auto repositories, co_await metadata_.list_repositories(last_repository, kPage));
     for (const Repository& repository : repositories.repositories) {
-      for (std::string last_tag;;) {
-        KR_CO_TRY(const auto page, co_await metadata_.list_tags(repository, last_tag, kPage));
+      for (auto pages = tag_pages(metadata_, repository, kPage); pages.has_next();) {
+        KR_CO_TRY(const auto page, co_await pages.next());
         KR_CO_CHECK(last_->check());
         std::vector<net::Task<void>> tags;
         for (const auto& tag : page.tags) tags.push_back(compare_tag(repository, tag, dry_run));
         const auto compared = co_await net::parallel(std::move(tags), kAtOnce);
         for (const auto& one : compared)
           if (!one) co_return one;
-        if (!page.more || page.tags.empty()) break;
-        last_tag = page.tags.back().tag.str();
       }
     }
     if (!repositories.more || repositories.repositories.empty()) co_return Result<>();

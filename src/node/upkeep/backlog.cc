@@ -21,21 +21,26 @@ std::optional<metadata::ShardId> Backlog::next_shard() const {
   return first;
 }
 
-net::Task<void> Backlog::run() {
-  Throttle throttle(work_.push_load);
-  for (;;) {
-    const std::uint64_t seen = added_.version();
-    const auto shard = next_shard();
-    if (!shard) {
-      auto waited = co_await added_.wait(seen, shards_.empty() ? std::chrono::hours(1) : work_.retry_after);
-      if (!waited && waited.error().code == Code::kCancelled) co_return waited;
-      continue;
-    }
-    last_ = *shard;
-    KR_CO_CHECK(co_await run_page(*shard, throttle.begin_step(work_.page_max)));
-    const Duration pause = throttle.end_step();
-    KR_CO_CHECK(co_await (pause > Duration::zero() ? net::sleep_for(pause) : net::yield()));
-  }
+net::Worker Backlog::worker() {
+  const auto pause = [this] {
+    if (shards_.empty()) return net::Worker::kNever;
+    return next_shard() ? net::Worker::kAtOnce : work_.retry_after;
+  };
+  return {.name = fmt::format("tasks.{}", name(work_.kind)),
+          .step = [this] { return step(); },
+          .pause = pause,
+          .woken_by = &added_};
+}
+
+/// The step includes the throttle's pause, because new tasks must not shorten it.
+net::Task<void> Backlog::step() {
+  const auto shard = next_shard();
+  if (!shard) co_return Result<>();
+  last_ = *shard;
+  KR_CO_CHECK(co_await run_page(*shard, throttle_.begin_step(work_.page_max)));
+  if (const Duration pause = throttle_.end_step(); pause > Duration::zero())
+    KR_CO_CHECK(co_await net::sleep_for(pause));
+  co_return Result<>();
 }
 
 net::Task<void> Backlog::run_page(metadata::ShardId shard, std::uint32_t limit) {

@@ -4,14 +4,14 @@
 //
 // They yield to pushes (throttle.h).
 //
-// Threads: one loop. Lifetime: `run` has ended before this and the client go.
+// Threads: one loop. Lifetime: the worker has stopped before this and the client go.
 
 #include <functional>
 #include <map>
 #include <optional>
 #include <vector>
 
-#include "src/net/event.h"
+#include "src/net/workers.h"
 #include "src/node/metadata/client.h"
 #include "src/node/upkeep/throttle.h"
 
@@ -36,8 +36,7 @@ class Backlog {
   void add(metadata::ShardId shard, Place from);
   /// Another node leads it.
   void drop(metadata::ShardId shard) { shards_.erase(shard); }
-  /// Until it is cancelled.
-  net::Task<void> run();
+  net::Worker worker();
 
  private:
   struct Waiting {
@@ -48,11 +47,13 @@ class Backlog {
   };
   /// The next one after `last_` that may have its turn.
   std::optional<metadata::ShardId> next_shard() const;
+  net::Task<void> step();
   net::Task<void> run_page(metadata::ShardId shard, std::uint32_t limit);
 
   const Work work_;
   metadata::Client& metadata_;
   std::map<metadata::ShardId, Waiting> shards_;
+  Throttle throttle_{work_.push_load};
   metadata::ShardId last_;
   net::Event added_;
 };

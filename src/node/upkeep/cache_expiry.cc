@@ -8,9 +8,9 @@
 #include "src/node/metadata/catalog.h"
 #include "src/node/metadata/client_ask.h"
 #include "src/node/metadata/image.h"
+#include "src/node/metadata/pages.h"
 #include "src/node/metadata/protected_tags.h"
 #include "src/node/metadata/settings.h"
-#include "src/node/upkeep/scan_pace.h"
 
 namespace kraken::tasks {
 namespace {
@@ -116,10 +116,10 @@ net::Task<> CacheExpiry::expire(jobs::Run& run, metadata::ShardId shard) const {
   if (options_.is_disabled) co_return Result<>();
   KR_CO_TRY(const auto limit, co_await period());
   KR_CO_CHECK(co_await metadata_.tick(shard));  // a quiet shard's time stands still
-  ScanPace pace;
-  for (state::ListManifests query;;) {
+  metadata::Pages pages(metadata_, shard, state::ListManifests(), Read::kLinearizable, metadata::Pace::kBackground);
+  while (pages.has_next()) {
+    KR_CO_TRY(const auto page, co_await pages.next());
     KR_CO_CHECK(run.check());
-    KR_CO_TRY(auto page, co_await ask(metadata_, shard, query, Read::kLinearizable));
     for (const Use& use : page.manifests) {
       const auto& [repository, manifest] = use.name;
       if (!run.record.dry_run) {
@@ -140,20 +140,18 @@ net::Task<> CacheExpiry::expire(jobs::Run& run, metadata::ShardId shard) const {
                                      {"pulled_s", in_seconds(use.idle)},
                                      {"cached", true}}));
     }
-    if (!page.last) co_return Result<>();
-    query.after = std::move(page.last);
-    KR_CO_CHECK(co_await pace.rest());
   }
+  co_return Result<>();
 }
 
 net::Task<std::vector<CacheExpiry::Use>> CacheExpiry::list_cached(Repository repository) const {
   std::vector<Use> all;
-  state::ListManifests query{.after = state::NamedManifest{repository, Digest()}};
-  while (query.after && query.after->repository == repository) {
-    KR_CO_TRY(auto page, co_await ask(metadata_, metadata_.shards().of(repository), query, Read::kLinearizable));
+  const state::ListManifests first{.after = state::NamedManifest{repository, Digest()}};
+  metadata::Pages pages(metadata_, metadata_.shards().of(repository), first, Read::kLinearizable);
+  while (pages.has_next() && pages.query().after->repository == repository) {
+    KR_CO_TRY(auto page, co_await pages.next());
     for (Use& use : page.manifests)
       if (use.name.repository == repository) all.push_back(std::move(use));
-    query.after = std::move(page.last);
   }
   co_return all;
 }

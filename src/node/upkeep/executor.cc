@@ -17,7 +17,6 @@
 #include "src/node/metadata/ref_sweeper.h"
 #include "src/net/event.h"
 #include "src/net/parallel.h"
-#include "src/net/scope.h"
 #include "src/node/upkeep/backlog.h"
 #include "src/node/upkeep/failure_board.h"
 
@@ -73,6 +72,7 @@ struct Executor::Impl : std::enable_shared_from_this<Impl> {
     // Looks begin here. What lies before is a backlog's, and later leaves the store with as many deleted rows to pass over.
     Backlog::Place after;
     MonotonicTime after_until{};  // then one look begins at the beginning, for a task that came to lie before
+    Result<> looked = {};         // the outcome of the last look
     bool looking = false;
     bool again = false;  // asked for while looking
   };
@@ -95,8 +95,8 @@ struct Executor::Impl : std::enable_shared_from_this<Impl> {
     std::deque<ShardId> passed_over = {};  // whose next look found one of these tasks, and as many running as may
   };
 
-  Impl(Options options_, metadata::Client& metadata_, blobs::Service& blobs_, net::Loop& loop_)
-      : options(options_), metadata(metadata_), blobs(blobs_), loop(loop_), scope(loop_.executor()) {
+  Impl(Options options_, metadata::Client& metadata_, blobs::Service& blobs_, jobs::Leadership& leadership, net::Workers& workers, net::Loop& loop_)
+      : options(options_), metadata(metadata_), blobs(blobs_), loop(loop_), scope(workers, loop_.executor()) {
     const auto own = [this](net::Task<void> (Impl::*run)(Due)) -> Runner {
       return [this, run](Due due) { return ending(this, run, std::move(due)); };
     };
@@ -105,6 +105,11 @@ struct Executor::Impl : std::enable_shared_from_this<Impl> {
     add_backlog(TaskKind::kRemoveRefs, kEntriesAtOnce, &Impl::remove_refs);
     add_backlog(TaskKind::kCollect, blobs::kReleasedMax, &Impl::collect);
     add_backlog(TaskKind::kForgetTag, kEntriesAtOnce, &Impl::finish);  // its end is all that there is to do
+    scope.add(leadership.follow("tasks.leadership", std::bind_front(&Impl::set_led, this)));
+    scope.add({.name = "tasks",
+               .step = [this] { return start_looks(); },
+               .pause = [this] { return std::max<Duration>(next_look_at - now(), std::chrono::milliseconds(10)); },
+               .woken_by = &event});
   }
 
   using RunPage = net::Task<void> (Impl::*)(ShardId, Backlog::Page);
@@ -114,7 +119,7 @@ struct Executor::Impl : std::enable_shared_from_this<Impl> {
                        .run = [this, run](ShardId shard, Backlog::Page page) { return run_page(run, shard, std::move(page)); },
                        .push_load = [this] { return blobs.disk.push_load(); },
                        .retry_after = options.backoff_min};
-    backlogs.try_emplace(kind, std::move(work), metadata);
+    scope.add(backlogs.try_emplace(kind, std::move(work), metadata).first->second.worker());
     for (const bool well : {false, true}) ended(kind, well);  // served from the start
   }
 
@@ -123,7 +128,9 @@ struct Executor::Impl : std::enable_shared_from_this<Impl> {
     for (const bool well : {false, true}) ended(kind, well);  // served from the start
   }
 
-  net::Task<void> run();
+  void set_led(ShardId shard, bool leads);
+  /// Fails while the last look at some shard has failed.
+  net::Task<void> start_looks();
   net::Task<void> look(ShardId shard);
   net::Task<void> look_now(ShardId shard);
   net::Task<void> run_task(ShardId shard, Task task);
@@ -153,34 +160,32 @@ struct Executor::Impl : std::enable_shared_from_this<Impl> {
   std::map<TaskKind, Kind> kinds;  // their numbers of running tasks on the loop alone
   // On the loop alone:
   std::map<ShardId, Led> led;
+  MonotonicTime next_look_at{};
   std::map<TaskKind, Backlog> backlogs;
   std::map<std::string, std::uint32_t> page_failures;  // in a row, by kind and shard
   std::set<Id> running;
   std::map<Id, Deferred> deferred;
   std::map<std::string, Probe> probes;
-  net::Scope scope;  // last
+  net::WorkerScope scope;  // last
 };
 
-net::Task<void> Executor::Impl::run() {
-  auto self = shared_from_this();
-  for (;;) {
-    const std::uint64_t seen = event.version();
-    const MonotonicTime time = now();
-    MonotonicTime next = time + options.look_interval;
-    for (auto& [shard, state] : led) {
-      if (state.looking) continue;
-      const MonotonicTime wanted = state.tick_at ? std::min(state.look_at, *state.tick_at) : state.look_at;
-      const MonotonicTime at = std::max(wanted, state.rest_until);
-      if (at > time) {
-        next = std::min(next, at);
-        continue;
-      }
-      state.looking = true;
-      scope.spawn("tasks.look", look(shard));
+net::Task<void> Executor::Impl::start_looks() {
+  const MonotonicTime time = now();
+  next_look_at = time + options.look_interval;
+  Result<> result;
+  for (auto& [shard, state] : led) {
+    if (result && !state.looked) result = state.looked;
+    if (state.looking) continue;
+    const MonotonicTime wanted = state.tick_at ? std::min(state.look_at, *state.tick_at) : state.look_at;
+    const MonotonicTime at = std::max(wanted, state.rest_until);
+    if (at > time) {
+      next_look_at = std::min(next_look_at, at);
+      continue;
     }
-    auto waited = co_await event.wait(seen, std::max<Duration>(next - time, std::chrono::milliseconds(10)));
-    if (!waited && waited.error().code == Code::kCancelled) co_return waited;
+    state.looking = true;
+    scope.spawn("tasks.look", look(shard));
   }
+  co_return result;
 }
 
 void Executor::Impl::look_soon(ShardId shard) {
@@ -210,6 +215,7 @@ net::Task<void> Executor::Impl::look(ShardId shard) {
   if (found != led.end()) {
     Led& state = found->second;
     state.looking = false;
+    state.looked = looked;
     state.look_at = std::exchange(state.again, false) ? now() : std::min(next_look(now(), options.look_interval), next_again(shard));
   }
   look_where_tasks_were_passed_over();
@@ -448,10 +454,10 @@ net::Task<void> Executor::Impl::copy(Due due) {
   co_return fail(Code::kUnavailable, "blob {}: {} of its owners are unreachable", task.row.digest.str(), silent.size());
 }
 
-Executor::Executor(Options options, metadata::Client& metadata, blobs::Service& blobs, net::Loop& loop)
-    : impl_(std::make_shared<Impl>(options, metadata, blobs, loop)) {}
+Executor::Executor(Options options, metadata::Client& metadata, blobs::Service& blobs, jobs::Leadership& leadership, net::Workers& workers, net::Loop& loop)
+    : impl_(std::make_shared<Impl>(options, metadata, blobs, leadership, workers, loop)) {}
 
-Executor::~Executor() { stop(); }
+Executor::~Executor() { impl_->scope.stop_and_wait(); }  // a posted wake() may keep the Impl for a moment
 
 // Its tasks come on top of the executor's own, which never wait for them.
 void Executor::add(TaskKind kind, std::uint32_t running_max, Runner runner, std::function<bool()> may_run) {
@@ -460,30 +466,20 @@ void Executor::add(TaskKind kind, std::uint32_t running_max, Runner runner, std:
   impl_->kinds[kind].may_run = std::move(may_run);
 }
 
-void Executor::start() {
-  impl_->scope.spawn("tasks", impl_->run());
-  for (auto& [kind, backlog] : impl_->backlogs) impl_->scope.spawn("tasks.backlog", backlog.run());
-}
-
-void Executor::stop() { impl_->scope.stop_and_wait(); }
-
-void Executor::leadership(ShardId shard, bool leads) {
-  impl_->loop.post([impl = impl_, shard, leads] {
-    if (leads) {
-      const auto [at, is_new] = impl->led.try_emplace(shard);
-      if (is_new) at->second.since = Impl::now();
-    } else {
-      impl->led.erase(shard);
-      for (auto& [kind, backlog] : impl->backlogs) {
-        backlog.drop(shard);
-        impl->board.resolve(page_key(shard, kind));
-      }
-      for (const auto& [id, waits] : impl->deferred)
-        if (id.first == shard) impl->board.resolve(task_key(shard, id.second));
-      std::erase_if(impl->deferred, [&](const auto& entry) { return entry.first.first == shard; });
+void Executor::Impl::set_led(ShardId shard, bool leads) {
+  if (leads) {
+    led[shard].since = now();
+  } else {
+    led.erase(shard);
+    for (auto& [kind, backlog] : backlogs) {
+      backlog.drop(shard);
+      board.resolve(page_key(shard, kind));
     }
-    impl->event.notify();
-  });
+    for (const auto& [id, waits] : deferred)
+      if (id.first == shard) board.resolve(task_key(shard, id.second));
+    std::erase_if(deferred, [&](const auto& entry) { return entry.first.first == shard; });
+  }
+  event.notify();
 }
 
 void Executor::wake(ShardId shard) {

@@ -12,8 +12,7 @@
 // The last three run in pages (backlog.h), and no other task waits for them.
 // Others are added by whoever runs them (write_back.h). Tasks of kinds that nobody runs stay where they are.
 //
-// Threads: one loop; leadership() and wake() from any, also the group's and the apply thread. Lifetime: stop() before the
-// references go.
+// Threads: one loop; wake() from any, also the apply thread. Lifetime: the Workers stop before the references go.
 
 #include <cstdint>
 #include <functional>
@@ -23,6 +22,7 @@
 #include "src/base/clock.h"
 #include "src/node/metadata/client.h"
 #include "src/net/loop.h"
+#include "src/node/work/leadership.h"
 
 namespace kraken::blobs {
 class Service;
@@ -57,19 +57,14 @@ using Runner = std::function<net::Task<std::optional<Duration>>(Due due)>;
 
 class Executor {
  public:
-  Executor(Options options, metadata::Client& metadata, blobs::Service& blobs, net::Loop& loop);
+  Executor(Options options, metadata::Client& metadata, blobs::Service& blobs, jobs::Leadership& leadership, net::Workers& workers, net::Loop& loop);
   ~Executor();
   Executor(const Executor&) = delete;
   Executor& operator=(const Executor&) = delete;
 
   /// `running_max`: of this kind at a time. `may_run`: asked before each, and cheap; while it says no all of them wait. REQUIRES: before
-  /// start().
+  /// the Workers start.
   void add(metadata::state::TaskKind kind, std::uint32_t running_max, Runner runner, std::function<bool()> may_run = {});
-  void start();
-  /// Tasks that run are cancelled and joined. Not on the loop. Repeating it is harmless.
-  void stop();
-  /// This node began to serve as the shard's leader, or ceased to (group::Node::on_leadership).
-  void leadership(metadata::ShardId shard, bool leads);
   /// The shard may have a task that is due (state::Observer::tasks_added).
   void wake(metadata::ShardId shard);
   /// Some tasks that have failed repeatedly, each with its reason. Any thread.

@@ -1,6 +1,7 @@
 #include "src/node/upkeep/free_plan.h"
 
 #include "src/net/parallel.h"
+#include "src/node/metadata/pages.h"
 #include "src/node/metadata/undelete.h"
 #include "src/node/upkeep/untagged.h"
 
@@ -51,14 +52,13 @@ net::Task<> FreePlan::pass_on(std::vector<Digest> candidates, DuePage freed) {
 
 net::Task<> FreePlan::each_blob(metadata::ShardId shard, DuePage freed) {
   const std::set<Digest> rest = std::exchange(released_by_shard_[shard], {});
-  for (metadata::state::ListUnneeded query;;) {
-    KR_CO_TRY(const auto page, co_await metadata_.list_unneeded(shard, query, metadata::Read::kLinearizable));
+  for (metadata::Pages pages(metadata_, shard, metadata::state::ListUnneeded(), metadata::Read::kLinearizable);
+       pages.has_next();) {
+    KR_CO_TRY(const auto page, co_await pages.next());
     std::vector<Digest> garbage;
     for (const auto& blob : page.blobs)
       if (!rest.contains(blob.digest)) garbage.push_back(blob.digest);
     KR_CO_CHECK(co_await pass_on(std::move(garbage), freed));
-    if (!page.last) break;
-    query.after = page.last;
   }
   for (auto next = rest.begin(); next != rest.end();) {
     const auto end = std::ranges::next(next, metadata::state::kPageMax, rest.end());

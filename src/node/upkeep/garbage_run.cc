@@ -4,7 +4,7 @@
 
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"
-#include "src/node/metadata/client_ask.h"
+#include "src/node/metadata/pages.h"
 #include "src/node/metadata/state/mutants.h"
 
 namespace kraken::tasks {
@@ -61,16 +61,16 @@ bool is_only_in(const RepositoryPattern& pattern, const std::vector<metadata::st
 
 net::Task<void> apply_hold(metadata::Client& metadata, metadata::ShardId shard) {
   const Duration hold = metadata.options().hold;
-  for (metadata::state::ListUnneeded query;;) {
-    KR_CO_TRY(const auto page, co_await metadata.list_unneeded(shard, query, Read::kLinearizable));
+  for (metadata::Pages pages(metadata, shard, metadata::state::ListUnneeded(), Read::kLinearizable);
+       pages.has_next();) {
+    KR_CO_TRY(const auto page, co_await pages.next());
     std::vector<net::Task<>> changes;
     for (const auto& blob : page.blobs)
       if (blob.state == BlobState::kLive && blob.task->due > page.now + hold)
         changes.push_back(shorten_hold(metadata, blob.digest, hold));
     for (const auto& done : co_await net::parallel(std::move(changes), kAtOnce)) KR_CO_CHECK(done);
-    if (!page.last) co_return Result<>();
-    query.after = page.last;
   }
+  co_return Result<>();
 }
 
 net::Task<void> await_released(metadata::Client& metadata, metadata::ShardId shard) {
@@ -89,8 +89,10 @@ net::Task<void> await_released(metadata::Client& metadata, metadata::ShardId sha
 net::Task<void> free_now(metadata::Client& metadata, metadata::ShardId shard, RepositoryPattern pattern,
                          Collector collector, DuePage freed) {
   constexpr int kPassesMax = 4;  // one condemns and one deletes, unless the shard's leader takes the task meanwhile
-  for (metadata::state::ListUnneeded query;;) {
-    KR_CO_TRY(const auto page, co_await metadata.list_unneeded(shard, query, Read::kLinearizable));
+  for (metadata::Pages pages(metadata, shard, metadata::state::ListUnneeded(), Read::kLinearizable);
+       pages.has_next();) {
+    const metadata::state::ListUnneeded query = pages.query();
+    KR_CO_TRY(const auto page, co_await pages.next());
     std::set<Digest> chosen;
     std::vector<net::Task<>> changes;
     for (const auto& blob : page.blobs)
@@ -108,15 +110,15 @@ net::Task<void> free_now(metadata::Client& metadata, metadata::ShardId shard, Re
       for (const DueGarbage& one : due) chosen.erase(one.task.row.digest);
       KR_CO_CHECK(co_await freed(std::move(due)));
     }
-    if (!page.last) co_return Result<>();
-    query.after = page.last;
   }
+  co_return Result<>();
 }
 
 net::Task<void> each_due(metadata::Client& metadata, metadata::ShardId shard, DuePage page) {
   KR_CO_CHECK(co_await metadata.tick(shard));  // a quiet shard's time stands still
-  for (metadata::state::ListUnneeded question{.enlisted = true, .after = std::nullopt};;) {
-    KR_CO_TRY(const auto answer, co_await ask(metadata, shard, question, Read::kLinearizable));
+  for (metadata::Pages pages(metadata, shard, metadata::state::ListUnneeded(), Read::kLinearizable);
+       pages.has_next();) {
+    KR_CO_TRY(const auto answer, co_await pages.next());
     std::vector<DueGarbage> found;
     for (const auto& blob : answer.blobs) {
       const bool is_condemned = blob.condemned_at.has_value();
@@ -127,9 +129,8 @@ net::Task<void> each_due(metadata::Client& metadata, metadata::ShardId shard, Du
       found.push_back(garbage_of(blob));
     }
     if (!found.empty()) KR_CO_CHECK(co_await page(std::move(found)));
-    if (!answer.last) co_return Result<>{};
-    question.after = answer.last;
   }
+  co_return Result<>();
 }
 
 net::Task<std::vector<DueGarbage>> collect_now(metadata::Client& metadata, Collector collector,

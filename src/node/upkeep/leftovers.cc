@@ -1,8 +1,7 @@
 #include "src/node/upkeep/leftovers.h"
 
-#include "src/node/metadata/client_ask.h"
+#include "src/node/metadata/pages.h"
 #include "src/node/metadata/state/tables.h"
-#include "src/node/upkeep/scan_pace.h"
 
 namespace kraken::tasks {
 
@@ -20,10 +19,11 @@ net::Task<> Leftovers::remove(jobs::Run& run, metadata::ShardId shard) const {
 }
 
 net::Task<> Leftovers::remove_kind(jobs::Run& run, metadata::ShardId shard, Kind kind, Duration keep) const {
-  ScanPace pace;
-  for (state::ListLeftovers query{kind, keep};;) {
+  metadata::Pages pages(metadata_, shard, state::ListLeftovers{kind, keep}, metadata::Read::kLocal,
+                        metadata::Pace::kBackground);
+  while (pages.has_next()) {
+    KR_CO_TRY(const auto page, co_await pages.next());
     KR_CO_CHECK(run.check());
-    KR_CO_TRY(auto page, co_await ask(metadata_, shard, query, metadata::Read::kLocal));
     std::map<bool, std::vector<std::string>> keys;
     for (const state::RawRow& row : page.rows) {
       KR_CO_TRY(const bool is_needed, co_await is_needed_elsewhere(kind, row));
@@ -34,10 +34,8 @@ net::Task<> Leftovers::remove_kind(jobs::Run& run, metadata::ShardId shard, Kind
                 co_await metadata_.propose_to(shard, state::RemoveLeftovers{kind, keep, some, hides_first}));
       run.record.counts["rows"] += outcome.removed;
     }
-    if (page.next.empty()) co_return Result<>();
-    query.from = std::move(page.next);
-    KR_CO_CHECK(co_await pace.rest());
   }
+  co_return Result<>();
 }
 
 net::Task<bool> Leftovers::is_needed_elsewhere(Kind kind, state::RawRow row) const {
@@ -75,15 +73,15 @@ bool Leftovers::must_hide_first(Kind kind, std::string_view key) const {
 }
 
 net::Task<> Leftovers::advance_expiry_tasks(metadata::ShardId shard) const {
-  for (state::ListTasks query{.runnable = false, .kind = state::TaskKind::kForgetVersion, .after = {}};;) {
-    KR_CO_TRY(const auto page, co_await metadata_.list_tasks(shard, query));
+  const state::ListTasks all{.runnable = false, .kind = state::TaskKind::kForgetVersion, .after = {}};
+  for (metadata::Pages pages(metadata_, shard, all, metadata::Read::kLocal); pages.has_next();) {
+    KR_CO_TRY(const auto page, co_await pages.next());
     for (const auto& [key, task] : page.tasks) {
       if (page.now - task.created < std::max(deletes_kept_, metadata_.remembers())) co_return Result<>();
       if (key.due > page.now) KR_CO_CHECK(co_await metadata_.postpone_task(shard, key, task.revision, {}, ""));
     }
-    if (!page.more) co_return Result<>();
-    query.after = page.tasks.back().key;
   }
+  co_return Result<>();
 }
 
 }  // namespace kraken::tasks

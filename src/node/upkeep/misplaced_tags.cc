@@ -5,29 +5,36 @@
 #include <algorithm>
 
 #include "src/base/log.h"
-#include "src/node/upkeep/scan_pace.h"
+#include "src/node/metadata/pages.h"
 
 namespace kraken::tasks {
+namespace {
 
-net::Task<> MisplacedTags::run() {
-  constexpr Duration kCheckEvery = std::chrono::seconds(3);
+constexpr Duration kCheckEvery = std::chrono::seconds(3);
+
+}  // namespace
+
+net::Worker MisplacedTags::watch() {
+  return {.name = "misplaced_tags",
+          .step = [this] { return scan_if_due(); },
+          .every = kCheckEvery,
+          .on_failure = {log::Level::kDebug, "tasks.misplaced_tags_unknown"}};
+}
+
+net::Task<> MisplacedTags::scan_if_due() {
   constexpr Duration kRestMin = std::chrono::minutes(1);
   constexpr Duration kRestMax = std::chrono::hours(6);
   constexpr int kRestPerScan = 1000;
-  for (MonotonicTime due = system_clock().monotonic();;) {
-    KR_CO_CHECK(co_await net::sleep_for(kCheckEvery));
-    const MonotonicTime began = system_clock().monotonic();
-    if (began < due && !(co_await has_any_gone()).value_or(false)) continue;
-    auto scanned = co_await scan();
-    if (!scanned) {
-      if (scanned.error().code == Code::kCancelled) co_return std::unexpected(scanned.error());
-      log::debug("tasks.misplaced_tags_unknown", "error=\"{}\"", scanned.error().detail);
-      continue;
-    }
-    due = began + std::clamp<Duration>(kRestPerScan * (system_clock().monotonic() - began), kRestMin, kRestMax);
-    const std::scoped_lock lock(mutex_);
-    found_ = *std::move(scanned);
+  const MonotonicTime began = system_clock().monotonic();
+  if (began < scan_at_) {
+    KR_CO_TRY(const bool is_outdated, co_await has_any_gone());
+    if (!is_outdated) co_return Result<>();
   }
+  KR_CO_TRY(Found scanned, co_await scan());
+  scan_at_ = began + std::clamp<Duration>(kRestPerScan * (system_clock().monotonic() - began), kRestMin, kRestMax);
+  const std::scoped_lock lock(mutex_);
+  found_ = std::move(scanned);
+  co_return Result<>();
 }
 
 net::Task<MisplacedTags::Found> MisplacedTags::scan() const {
@@ -54,24 +61,27 @@ net::Task<> MisplacedTags::scan_below(std::string prefix, Found& found) const {
   }
 }
 
-net::Task<> MisplacedTags::scan_repository(Repository repository, Found& found) const {
+net::Task<> MisplacedTags::scan_repository(Repository repository, Found& found, std::size_t enough) const {
   constexpr std::size_t kNamedMax = 20;
-  ScanPace pace;
-  for (std::string after;;) {
-    KR_CO_TRY(const auto page, co_await metadata_.list_tags(repository, after, metadata::state::kPageMax));
+  metadata::Pages pages(metadata_, metadata_.shards().of(repository), metadata::state::ListTags{repository, ""},
+                        metadata::Read::kLinearizable, metadata::Pace::kBackground);
+  while (pages.has_next() && found.count < enough) {
+    KR_CO_TRY(const auto page, co_await pages.next());
     for (const auto& [tag, row] : page.tags) {
       if (row.provenance.is_imported()) continue;
       if (found.count++ < kNamedMax) found.first.push_back({repository, tag});
     }
-    if (!page.more || page.tags.empty()) co_return Result<>();
-    after = page.tags.back().tag.str();
-    KR_CO_CHECK(co_await pace.rest());
   }
+  co_return Result<>();
 }
 
 net::Task<bool> MisplacedTags::are_in(Repository repository) const {
+  const WallTime now = system_clock().wall();
+  if (const auto known = verdicts_.find(repository.str(), now)) co_return *known;
   Found pushed;
-  KR_CO_CHECK(co_await scan_repository(std::move(repository), pushed));
+  KR_CO_CHECK(co_await scan_repository(repository, pushed, 1));
+  const WallTime ended = system_clock().wall();
+  verdicts_.add(repository.str(), pushed.count > 0, ended + kCheckEvery, ended);
   co_return pushed.count > 0;
 }
 

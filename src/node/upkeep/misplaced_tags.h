@@ -1,11 +1,14 @@
 #pragma once
 // Finds the tags that were pushed under a name that belongs to an upstream, for `kraken status`. Such pushes are
-// refused, but a tag may be older than its upstream, or come from a backup. Threads: any. References outlive `run`.
+// refused, but a tag may be older than its upstream, or come from a backup. Threads: any. The references outlive the
+// worker.
 
 #include <mutex>
 #include <string>
 #include <vector>
 
+#include "src/base/ttl_cache.h"
+#include "src/net/workers.h"
 #include "src/node/metadata/client.h"
 #include "storage/backend/backends.h"
 
@@ -16,11 +19,11 @@ class MisplacedTags {
   MisplacedTags(metadata::Client& metadata, const backend::Backends& backends)
       : metadata_(metadata), backends_(backends) {}
 
-  /// Until cancelled. Scans for at most a thousandth of the time, and again when a tag that `note` names has gone.
-  net::Task<> run();
+  /// A worker that scans for at most a thousandth of the time, and again when a tag that `note` names has gone.
+  net::Worker watch();
   /// From memory. Empty if the last scan found none.
   std::string note() const;
-  /// Whether the repository has such a tag now. REQUIRES: its name belongs to an upstream.
+  /// Whether the repository had such a tag a few seconds ago. REQUIRES: its name belongs to an upstream.
   net::Task<bool> are_in(Repository repository) const;
 
  private:
@@ -28,14 +31,18 @@ class MisplacedTags {
     std::vector<QualifiedTag> first;
     std::size_t count = 0;
   };
+  net::Task<> scan_if_due();
   net::Task<Found> scan() const;
   net::Task<> scan_below(std::string prefix, Found& found) const;
-  net::Task<> scan_repository(Repository repository, Found& found) const;
+  /// Ends after the page on which `found` reaches `enough` tags.
+  net::Task<> scan_repository(Repository repository, Found& found, std::size_t enough = SIZE_MAX) const;
   net::Task<bool> has_any_gone() const;
   Found found() const;
 
   metadata::Client& metadata_;
   const backend::Backends& backends_;
+  MonotonicTime scan_at_{};                  // only the worker uses it
+  mutable TtlCache<bool> verdicts_{10'000};  // of `are_in`, by repository
   mutable std::mutex mutex_;
   Found found_;  // guarded by mutex_
 };

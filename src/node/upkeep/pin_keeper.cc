@@ -13,16 +13,23 @@ constexpr Duration kImportInterval = std::chrono::hours(6);  // for new signatur
 
 }  // namespace
 
-void PinKeeper::start() {
-  scope_.spawn("tasks.pins.follow", settings_.follow(metadata_.settings(), metadata::kPins.prefix,
-                                                     [this](const auto&) { changed_.notify(); }));
-  scope_.spawn("tasks.pins", run());
-}
-
-void PinKeeper::leadership(metadata::ShardId shard, bool leads) {
-  if (shard != metadata_.shards().at(0)) return;
-  leads_ = leads;
-  changed_.notify();
+PinKeeper::PinKeeper(metadata::Client& metadata, metadata::SettingsFollower& settings, std::function<void()> on_more,
+                     jobs::Leadership& leadership, net::Workers& workers, net::Loop& loop)
+    : metadata_(metadata),
+      settings_(settings),
+      on_more_(std::move(on_more)),
+      leadership_(leadership),
+      scope_(workers, loop.executor()) {
+  scope_.add(settings.follow(metadata.settings(), metadata::kPins.prefix, [this](const auto&) { changed_.notify(); }));
+  scope_.add(leadership.follow("pins.leadership", [this](metadata::ShardId shard, bool /*leads*/) {
+    if (shard == metadata_.shards().at(0)) changed_.notify();
+  }));
+  scope_.add({.name = "pins",
+              .step = [this] { return step(); },
+              .pause = [this] { return std::clamp<Duration>(pause_, kInterval, std::chrono::minutes(10)); },
+              .first = net::Worker::kAtOnce,
+              .woken_by = &changed_,
+              .on_failure = {log::Level::kInfo, "pins.not_checked"}});
 }
 
 bool PinKeeper::is_pinned(const Digest& digest) const {
@@ -35,19 +42,13 @@ std::vector<std::string> PinKeeper::failures() const {
   return failures_;
 }
 
-net::Task<> PinKeeper::run() {
-  for (;;) {
-    const std::uint64_t seen = changed_.version();
-    const MonotonicTime began = system_clock().monotonic();
-    auto done = co_await refresh();
-    const Duration rest =
-        std::max(kInterval, done ? kRestPerRefresh * (system_clock().monotonic() - began) : kInterval);
-    if (done) done = co_await complete_all();
-    if (!done && done.error().code == Code::kCancelled) co_return done;
-    if (!done) log::info("pins.not_checked", "error=\"{}\"", done.error().detail);
-    const auto woken = co_await changed_.wait(seen, std::min<Duration>(rest, std::chrono::minutes(10)));
-    if (!woken && woken.error().code == Code::kCancelled) co_return woken;
-  }
+/// Only the refresh lengthens the pause, because a download may take any time.
+net::Task<> PinKeeper::step() {
+  const MonotonicTime began = system_clock().monotonic();
+  pause_ = kInterval;
+  KR_CO_CHECK(co_await refresh());
+  pause_ = kRestPerRefresh * (system_clock().monotonic() - began);
+  co_return co_await complete_all();
 }
 
 net::Task<> PinKeeper::refresh() {
@@ -66,7 +67,7 @@ net::Task<> PinKeeper::refresh() {
 net::Task<> PinKeeper::complete_all() {
   std::vector<std::string> failures;
   for (const metadata::Setting& row : settings_.below(metadata::kPins.prefix)) {
-    if (!leads_) break;
+    if (!leadership_.leads(metadata_.shards().at(0))) break;
     const std::string pin = metadata::kPins.rest_of(row.name);
     const auto done = co_await complete(pin);
     if (!done && done.error().code == Code::kCancelled) co_return done;

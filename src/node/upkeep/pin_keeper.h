@@ -1,8 +1,7 @@
 #pragma once
 // Keeps pinned images whole. Every node knows their blobs, for repair. The leader of the first shard fetches what the
-// nodes lack. Threads: any; start and stop from outside the loop. Lifetime: stop() before the references go.
+// nodes lack. Threads: any. Lifetime: the Workers stop before the references go.
 
-#include <atomic>
 #include <functional>
 #include <mutex>
 #include <set>
@@ -11,9 +10,9 @@
 
 #include "src/base/ttl_cache.h"
 #include "src/net/loop.h"
-#include "src/net/scope.h"
 #include "src/node/metadata/settings_follower.h"
 #include "src/node/upkeep/cache_pins.h"
+#include "src/node/work/leadership.h"
 
 namespace kraken::tasks {
 
@@ -21,18 +20,14 @@ class PinKeeper {
  public:
   /// `on_more` is called when further blobs have become pinned.
   PinKeeper(metadata::Client& metadata, metadata::SettingsFollower& settings, std::function<void()> on_more,
-            net::Loop& loop)
-      : metadata_(metadata), settings_(settings), on_more_(std::move(on_more)), scope_(loop.executor()) {}
-  void start();
-  void stop() { scope_.stop_and_wait(); }
-  void leadership(metadata::ShardId shard, bool leads);
+            jobs::Leadership& leadership, net::Workers& workers, net::Loop& loop);
 
   bool is_pinned(const Digest& digest) const;
   /// A sentence for each pinned image that could not be completed.
   std::vector<std::string> failures() const;
 
  private:
-  net::Task<> run();
+  net::Task<> step();
   net::Task<> refresh();
   net::Task<> complete_all();
   net::Task<> complete(std::string pin);
@@ -40,13 +35,14 @@ class PinKeeper {
   metadata::Client& metadata_;
   metadata::SettingsFollower& settings_;
   const std::function<void()> on_more_;
-  std::atomic<bool> leads_{false};
+  const jobs::Leadership& leadership_;
+  Duration pause_{};
   net::Event changed_;
   TtlCache<bool> imported_{2000};  // by repository and digest
   mutable std::mutex mutex_;       // guards the next two
   std::set<Digest> blobs_;
   std::vector<std::string> failures_;
-  net::Scope scope_;  // last
+  net::WorkerScope scope_;  // last
 };
 
 }  // namespace kraken::tasks

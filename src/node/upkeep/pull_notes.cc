@@ -6,7 +6,7 @@
 
 #include "src/base/log.h"
 #include "src/net/deadline.h"
-#include "src/node/metadata/client_ask.h"
+#include "src/node/metadata/pages.h"
 #include "src/node/metadata/settings.h"
 
 namespace kraken::tasks {
@@ -17,8 +17,6 @@ using metadata::Read;
 using metadata::ShardId;
 using metadata::state::kPulledMax;
 using metadata::state::PulledTag;
-
-/// A setting that all nodes know: the time of shard 0 when pulls began to be noted.
 
 metrics::Counter& count_of(const std::string& result) {
   return metrics::counter("kraken_pull_notes_total",
@@ -35,12 +33,15 @@ std::uint64_t name_of(const Repository& repository, const std::string& reference
 
 }  // namespace
 
-PullNotes::PullNotes(Options options, metadata::Client& metadata, net::Loop& loop)
+PullNotes::PullNotes(Options options, metadata::Client& metadata, net::Workers& workers, net::Loop& loop)
     : options_(options),
       metadata_(metadata),
       written_(count_of("written")),
       dropped_(count_of("dropped")),
-      scope_(loop.executor()) {}
+      scope_(workers, loop.executor(), net::StopStage::kFirst) {
+  scope_.add({.name = "pull_notes", .step = [this] { return step(); }, .pause = [this] { return pause_; }});
+  scope_.finish_with([this] { return write_last(); });
+}
 
 void PullNotes::add(const Repository& repository, const TagName& tag) {
   const std::uint64_t name = name_of(repository, tag.str());
@@ -104,37 +105,30 @@ net::Task<void> PullNotes::write_untagged() {
   co_return result;
 }
 
-net::Task<void> PullNotes::run() {
-  bool has_begun = false;
-  MonotonicTime new_day = system_clock().monotonic() + options_.day;
-  for (Duration wait = options_.look_interval;;) {
-    KR_CO_CHECK(co_await net::sleep_for(wait));
-    wait = options_.look_interval;
-    if (!has_begun) {
-      const auto begun = co_await begin_pull_notes(metadata_);
-      if (!begun && begun.error().code == Code::kCancelled) co_return begun;
-      has_begun = begun.has_value();
-    }
-    if (system_clock().monotonic() >= new_day) {
-      new_day += options_.day;
-      forget_written(0);
-    }
-    if (!has_unwritten()) continue;
-    wait = options_.write_interval;
-    const auto written = co_await write();
-    if (!written && written.error().code == Code::kCancelled) co_return written;
-    if (!written)
-      log::warn("pull_notes.not_written", "error=\"{}\" what=\"the pull times stay queued\"",
-                written.error().to_string());
-    forget_written(options_.written_max);
+net::Task<void> PullNotes::step() {
+  Result<> begun;
+  if (!has_begun_) begun = co_await begin_pull_notes(metadata_);
+  has_begun_ = begun.has_value();
+  if (system_clock().monotonic() >= new_day_) {
+    new_day_ += options_.day;
+    forget_written(0);
   }
+  pause_ = options_.look_interval;
+  if (!has_unwritten()) co_return begun;
+  pause_ = options_.write_interval;
+  const auto written = co_await write();
+  if (!written && written.error().code != Code::kCancelled)
+    log::warn("pull_notes.not_written", "error=\"{}\" what=\"the pull times stay queued\"",
+              written.error().to_string());
+  forget_written(options_.written_max);
+  co_return written ? begun : written;
 }
 
-void PullNotes::stop() {
-  scope_.stop_and_wait();
-  if (!has_unwritten()) return;
-  const auto written = net::block_on(scope_.executor(), net::with_deadline(options_.last_write, write()));
+net::Task<void> PullNotes::write_last() {
+  if (!has_unwritten()) co_return Result<>();
+  const auto written = co_await net::with_deadline(options_.last_write, write());
   if (!written) log::warn("pull_notes.lost", "error=\"{}\"", written.error().to_string());
+  co_return written;
 }
 
 net::Task<void> PullNotes::write() {
@@ -208,12 +202,11 @@ net::Task<Duration> pulls_noted_for(metadata::Client& metadata) {
 net::Task<std::map<TagName, Duration>> last_pulls(metadata::Client& metadata, Repository repository) {
   const ShardId shard = metadata.shards().of(repository);
   std::map<TagName, Duration> found;
-  for (metadata::state::ListPulled question{.repository = std::move(repository), .after = {}};;) {
-    KR_CO_TRY(auto page, co_await metadata::ask(metadata, shard, question, Read::kLinearizable));
-    if (!page.tags.empty()) question.after = page.tags.back().tag.str();
-    for (auto& pulled : page.tags) found.emplace(std::move(pulled.tag), pulled.row.time);
-    if (!page.more || found.empty()) co_return found;
-  }
+  const metadata::Pages pages(metadata, shard, metadata::state::ListPulled{std::move(repository), {}},
+                              Read::kLinearizable);
+  KR_CO_CHECK(
+      co_await for_each_row(pages, [&](auto& pulled) { found.emplace(std::move(pulled.tag), pulled.row.time); }));
+  co_return found;
 }
 
 }  // namespace kraken::tasks

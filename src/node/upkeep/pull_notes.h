@@ -3,7 +3,7 @@
 // was asked for, and writes each of them once a day, many in an entry. What it had not written when it was killed is
 // lost, which is at most a minute's.
 //
-// Threads: `add` any; start and stop any but a loop. Lifetime: stop() before the references go.
+// Threads: `add` from any. Lifetime: the Workers stop before the references go.
 
 #include <boost/unordered/unordered_flat_set.hpp>
 #include <cstdint>
@@ -14,7 +14,7 @@
 
 #include "src/base/metrics.h"
 #include "src/net/loop.h"
-#include "src/net/scope.h"
+#include "src/net/workers.h"
 #include "src/node/metadata/client.h"
 
 namespace kraken::tasks {
@@ -27,16 +27,13 @@ class PullNotes {
   struct Options {
     Duration look_interval = std::chrono::seconds(5);   // while nothing waits
     Duration write_interval = std::chrono::minutes(1);  // at least, from one time to the next
-    Duration last_write = std::chrono::seconds(2);      // what stop() may take
+    Duration last_write = std::chrono::seconds(2);      // what stopping may take
     Duration day = std::chrono::hours(24);              // in which a tag is written once
     std::size_t waiting_max = 100'000;                  // tags; a pull of another one is forgotten
     std::size_t written_max = 500'000;                  // tags that are remembered, so as not to write them again
   };
-  PullNotes(Options options, metadata::Client& metadata, net::Loop& loop);
-
-  void start() { scope_.spawn("tasks.pull_notes", run()); }
-  /// Writes what waits, unless that takes too long. Repeating it is harmless.
-  void stop();
+  /// Stopping `workers` writes what waits, unless that takes too long.
+  PullNotes(Options options, metadata::Client& metadata, net::Workers& workers, net::Loop& loop);
 
   /// The tag was pulled. Neither waits nor fails.
   void add(const Repository& repository, const TagName& tag);
@@ -46,7 +43,8 @@ class PullNotes {
   net::Task<void> write();
 
  private:
-  net::Task<void> run();
+  net::Task<void> step();
+  net::Task<void> write_last();
   /// Turns the waiting manifests into waiting tags.
   net::Task<void> resolve_manifests();
   /// A cached manifest without tags has a pull time of its own.
@@ -63,6 +61,9 @@ class PullNotes {
   metrics::Counter& written_;
   metrics::Counter& dropped_;
   std::map<metadata::ShardId, std::vector<metadata::state::NamedManifest>> untagged_;
+  bool has_begun_ = false;
+  MonotonicTime new_day_ = system_clock().monotonic() + options_.day;
+  Duration pause_ = options_.look_interval;
   mutable std::mutex mutex_;
   boost::unordered_flat_set<std::uint64_t>
       known_;  // by mutex_: tags that wait or are written, by 64 bits of their hash
@@ -70,7 +71,7 @@ class PullNotes {
   std::deque<metadata::state::NamedManifest> manifests_;                          // by mutex_
   std::size_t unwritten_ = 0;                                                     // by mutex_: with those on their way
   metadata::ShardId failed_{};                                                    // by mutex_: the last that did
-  net::Scope scope_;                                                              // last
+  net::WorkerScope scope_;                                                        // last
 };
 
 /// Writes down that pulls are noted from now on, unless it is written already.

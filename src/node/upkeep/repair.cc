@@ -7,6 +7,7 @@
 #include "src/node/blobs/upkeep/disk.h"
 #include "src/node/blobs/upkeep/garbage.h"
 #include "src/net/deadline.h"
+#include "src/node/metadata/pages.h"
 #include "src/node/upkeep/repair_impl.h"
 
 namespace kraken::tasks {
@@ -28,15 +29,18 @@ metrics::Gauge& gauge(const char* name, const char* help) { return metrics::gaug
 
 }  // namespace
 
-Repair::Impl::Impl(RepairOptions options_, metadata::Client& metadata_, blobs::Service& blobs_, net::Loop& loop_, Satisfied satisfied_)
+Repair::Impl::Impl(RepairOptions options_, metadata::Client& metadata_, blobs::Service& blobs_, jobs::Leadership& leadership, net::Workers& workers,
+                   net::Loop& loop_, Satisfied satisfied_)
     : options(options_),
       metadata(metadata_),
       blobs(blobs_),
       loop(loop_),
       satisfied(std::move(satisfied_)),
       number(first_number()),
-      scope(loop_.executor()) {
+      scope(workers, loop_.executor()) {
   publish();  // metrics are there from the start
+  scope.add(leadership.follow("repair.leadership", std::bind_front(&Impl::set_led, this)));
+  scope.add({.name = "repair", .step = [this] { return step(); }, .pause = [this] { return until_due(); }, .woken_by = &event});
 }
 
 blobs::LiveStores Repair::Impl::live() const {
@@ -63,32 +67,26 @@ void Repair::Impl::want_all(Duration in) {
   event.notify();
 }
 
-net::Task<void> Repair::Impl::run() {
-  auto self = shared_from_this();
-  KR_CO_CHECK(co_await probe());
-  probe_at = now() + options.probe_interval;
-  for (;;) {
-    const std::uint64_t seen = event.version();
-    if (now() >= probe_at) {
-      KR_CO_CHECK(co_await probe());
-      KR_CO_CHECK(co_await recheck_losses());
-      probe_at = now() + options.probe_interval;
-    }
-    MonotonicTime next = probe_at;
-    std::pair<ShardId, std::shared_ptr<Led>> due;
-    for (const auto& [shard, state] : led) {
-      if (state->busy()) continue;
-      if (state->next_at <= now() && (!due.second || state->next_at < due.second->next_at)) due = {shard, state};
-      next = std::min(next, state->next_at);
-    }
-    if (due.second) {
-      auto done = co_await walk(due.first, due.second);
-      if (!done && done.error().code == Code::kCancelled) co_return done;
-      continue;
-    }
-    auto waited = co_await event.wait(seen, std::max<Duration>(next - now(), std::chrono::milliseconds(5)));
-    if (!waited && waited.error().code == Code::kCancelled) co_return waited;
+net::Task<void> Repair::Impl::step() {
+  if (now() >= probe_at) {
+    KR_CO_CHECK(co_await probe());
+    KR_CO_CHECK(co_await recheck_losses());
+    probe_at = now() + options.probe_interval;
   }
+  std::pair<ShardId, std::shared_ptr<Led>> due;
+  for (const auto& [shard, state] : led)
+    if (!state->busy() && state->next_at <= now() && (!due.second || state->next_at < due.second->next_at)) due = {shard, state};
+  if (due.second) due.second->scanned = co_await walk(due.first, due.second);
+  for (const auto& [shard, state] : led) KR_CO_CHECK(state->scanned);
+  co_return Result<>();
+}
+
+Duration Repair::Impl::until_due() const {
+  MonotonicTime next = probe_at;
+  for (const auto& [shard, state] : led)
+    if (!state->busy()) next = std::min(next, state->next_at);
+  const Duration left = next - now();
+  return left <= Duration::zero() ? net::Worker::kAtOnce : std::max<Duration>(left, std::chrono::milliseconds(5));
 }
 
 net::Task<blobs::Peers::Seen> Repair::Impl::look_at(std::string label) {
@@ -182,9 +180,9 @@ net::Task<void> Repair::Impl::recheck_losses() {
 
 net::Task<void> Repair::Impl::records(ShardId shard, std::shared_ptr<const ring::Ring> ring, Each each) {
   const auto in_ring = [&ring](const std::string& label) { return ring->find(label) != nullptr; };
-  metadata::state::ListBlobs query{.after = std::nullopt, .limit = options.page};
-  for (;;) {
-    KR_CO_TRY(const auto page, co_await metadata.list_blobs(shard, query));
+  const metadata::state::ListBlobs all{.after = std::nullopt, .limit = options.page};
+  for (metadata::Pages pages(metadata, shard, all, metadata::Read::kLinearizable);;) {
+    KR_CO_TRY(const auto page, co_await pages.next());
     const blobs::LiveStores answering = live();
     for (const metadata::state::NamedBlob& record : page.blobs) {
       for (const metadata::Holder& holder : record.row.holders) {
@@ -198,8 +196,7 @@ net::Task<void> Repair::Impl::records(ShardId shard, std::shared_ptr<const ring:
       }
       if (!each(record.digest, record.row, owners, plan)) co_return Result<>();
     }
-    if (!page.more || page.blobs.empty()) co_return Result<>();
-    query.after = page.blobs.back().digest;
+    if (!pages.has_next()) co_return Result<>();
     KR_CO_CHECK(co_await net::sleep_for(std::chrono::duration_cast<Duration>(std::chrono::duration<double>(
         static_cast<double>(page.blobs.size()) / std::max<std::uint32_t>(options.records_per_second, 1)))));
   }
@@ -348,28 +345,22 @@ void Repair::Impl::publish() {
   published = std::move(status);
 }
 
-Repair::Repair(RepairOptions options, metadata::Client& metadata, blobs::Service& blobs, net::Loop& loop, Satisfied satisfied)
-    : impl_(std::make_shared<Impl>(options, metadata, blobs, loop, std::move(satisfied))) {}
+Repair::Repair(RepairOptions options, metadata::Client& metadata, blobs::Service& blobs, jobs::Leadership& leadership, net::Workers& workers, net::Loop& loop,
+               Satisfied satisfied)
+    : impl_(std::make_shared<Impl>(options, metadata, blobs, leadership, workers, loop, std::move(satisfied))) {}
 
-Repair::~Repair() { stop(); }
+Repair::~Repair() { impl_->scope.stop_and_wait(); }  // a posted call may keep the Impl for a moment
 
-void Repair::start() { impl_->scope.spawn("repair", impl_->run()); }
-
-void Repair::stop() { impl_->scope.stop_and_wait(); }
-
-void Repair::leadership(metadata::ShardId shard, bool leads) {
-  impl_->loop.post([impl = impl_, shard, leads] {
-    if (!leads) {
-      const auto former = impl->led.extract(shard);
-      if (former && former.mapped()->last && impl->lost_while_leading.size() < kLostKept)
-        impl->lost_while_leading.merge(former.mapped()->last->lost);
-      impl->publish();  // or the old and the new leader both count the shard
-    } else if (const auto [at, is_new] = impl->led.try_emplace(shard); is_new) {
-      at->second = std::make_shared<Impl::Led>();
-      at->second->next_at = Impl::now() + impl->options.settle;
-    }
-    impl->event.notify();
-  });
+void Repair::Impl::set_led(ShardId shard, bool leads) {
+  if (leads) {
+    const auto& state = led[shard] = std::make_shared<Led>();
+    state->next_at = now() + options.settle;
+  } else {
+    const auto former = led.extract(shard);
+    if (former && former.mapped()->last && lost_while_leading.size() < kLostKept) lost_while_leading.merge(former.mapped()->last->lost);
+    publish();  // or the old and the new leader both count the shard
+  }
+  event.notify();
 }
 
 void Repair::ring_changed() {

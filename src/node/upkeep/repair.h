@@ -7,7 +7,7 @@
 // written for what a walk finds, since another leader's walk finds the same. Work is bounded: `records_per_second`, `copies_max`,
 // `bytes_per_second`.
 //
-// Threads: one loop; every method from any thread. Lifetime: stop() before the references go.
+// Threads: one loop; every method from any thread. Lifetime: the Workers stop before the references go.
 
 #include <cstdint>
 #include <functional>
@@ -20,6 +20,7 @@
 #include "src/base/clock.h"
 #include "src/node/metadata/client.h"
 #include "src/net/loop.h"
+#include "src/node/work/leadership.h"
 
 namespace kraken::blobs {
 class Service;
@@ -92,16 +93,12 @@ class Repair {
   /// ring of that epoch wants it.
   using Satisfied = std::function<net::Task<void>(metadata::ShardId shard, std::uint64_t epoch)>;
 
-  Repair(RepairOptions options, metadata::Client& metadata, blobs::Service& blobs, net::Loop& loop, Satisfied satisfied);
+  Repair(RepairOptions options, metadata::Client& metadata, blobs::Service& blobs, jobs::Leadership& leadership, net::Workers& workers, net::Loop& loop,
+         Satisfied satisfied);
   ~Repair();
   Repair(const Repair&) = delete;
   Repair& operator=(const Repair&) = delete;
 
-  void start();
-  /// What runs is cancelled and joined. Not on the loop. Repeating it is harmless.
-  void stop();
-  /// This node began to serve as the shard's leader, or ceased to.
-  void leadership(metadata::ShardId shard, bool leads);
   /// Every led shard is walked soon.
   void ring_changed();
   /// The blob may have lost its last copy. If so, `status` says it within about a probe interval.

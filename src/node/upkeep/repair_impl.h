@@ -14,7 +14,6 @@
 #include "src/node/blobs/upkeep/plan.h"
 #include "src/node/blobs/service.h"
 #include "src/net/event.h"
-#include "src/net/scope.h"
 #include "src/node/upkeep/repair.h"
 
 namespace kraken::tasks {
@@ -47,6 +46,7 @@ struct Repair::Impl : std::enable_shared_from_this<Impl> {
     bool again = false;     // wanted while it was walked or worked on
     bool walking = false;
     bool failed = false;    // some work of the last walk did not end well
+    Result<> scanned = {};  // the outcome of the last walk
     std::size_t running = 0;
     std::deque<Todo> queue;
     std::optional<Walk> last;
@@ -57,10 +57,14 @@ struct Repair::Impl : std::enable_shared_from_this<Impl> {
   };
   using Each = std::function<bool(const Digest&, const metadata::BlobRow&, const std::vector<std::string>& owners, const blobs::Plan&)>;
 
-  Impl(RepairOptions options_, metadata::Client& metadata_, blobs::Service& blobs_, net::Loop& loop_, Satisfied satisfied_);
+  Impl(RepairOptions options_, metadata::Client& metadata_, blobs::Service& blobs_, jobs::Leadership& leadership, net::Workers& workers,
+       net::Loop& loop_, Satisfied satisfied_);
 
   // repair.cc
-  net::Task<void> run();
+  void set_led(ShardId shard, bool leads);
+  /// Probes the nodes if that is due, and walks the shard that has been due longest. Fails while the last walk of some shard has failed.
+  net::Task<void> step();
+  Duration until_due() const;
   net::Task<void> probe();
   /// Asks for a walk of each shard in which a blob was lost, or a lost one has returned.
   net::Task<void> recheck_losses();
@@ -126,7 +130,7 @@ struct Repair::Impl : std::enable_shared_from_this<Impl> {
 
   mutable std::mutex mutex;
   RepairStatus published;
-  net::Scope scope;  // last
+  net::WorkerScope scope;  // last
 };
 
 }  // namespace kraken::tasks

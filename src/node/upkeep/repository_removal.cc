@@ -6,6 +6,7 @@
 #include "src/net/parallel.h"
 #include "src/node/metadata/catalog.h"
 #include "src/node/metadata/image.h"
+#include "src/node/metadata/pages.h"
 #include "src/node/upkeep/untagged.h"
 
 namespace kraken::tasks {
@@ -45,8 +46,8 @@ class Pass {
 
  private:
   net::Task<void> remove_tagged() {
-    for (std::string after;;) {
-      KR_CO_TRY(const auto page, co_await metadata_.list_tags(repository_, after, kPage));
+    for (auto pages = tag_pages(metadata_, repository_, kPage); pages.has_next();) {
+      KR_CO_TRY(const auto page, co_await pages.next());
       std::set<Digest> manifests;
       for (const auto& tag : page.tags) {
         if (tag.row.time > began_ && !tag.row.provenance.is_imported()) continue;
@@ -60,9 +61,9 @@ class Pass {
       std::vector<net::Task<void>> deletes;
       for (const Digest& manifest : manifests) deletes.push_back(remove(manifest));
       KR_CO_CHECK(co_await in_steps(std::move(deletes)));
-      if (!page.more || page.tags.empty() || is_over()) co_return Result<>{};
-      after = page.tags.back().tag.str();
+      if (pages.has_next() && is_over()) break;
     }
+    co_return Result<>{};
   }
 
   /// Until the time is over or one fails: without a quorum each of the others would wait for its own deadline.
@@ -130,13 +131,11 @@ class Pass {
 net::Task<RepositoryContent> content_of(metadata::Client& metadata, Repository repository) {
   const auto imported = co_await metadata::import_repository(metadata, repository);
   RepositoryContent content;
-  for (std::string after;;) {
-    KR_CO_TRY(const auto page, co_await metadata.list_tags(repository, after, kPage));
+  for (auto pages = tag_pages(metadata, repository, kPage); pages.has_next();) {
+    KR_CO_TRY(const auto page, co_await pages.next());
     if (!page.repository_known && !imported) co_return fail(Code::kUnavailable, "{}", imported.error().detail);
     if (!page.repository_known) co_return fail(Code::kNotFound, "repository {} not found", repository.str());
     content.tags += page.tags.size();
-    if (!page.more || page.tags.empty()) break;
-    after = page.tags.back().tag.str();
   }
   std::optional after = NamedManifest{repository, Digest()};
   while (after) {

@@ -5,6 +5,7 @@
 
 #include "src/core/manifest.h"
 #include "src/net/parallel.h"
+#include "src/node/metadata/pages.h"
 #include "src/node/upkeep/untagged.h"
 
 namespace kraken::tasks {
@@ -20,12 +21,10 @@ class SizeScan {
       : metadata_(metadata), repository_(std::move(repository)) {}
 
   net::Task<RepositorySize> run() {
-    for (std::string after; may_continue();) {
-      KR_CO_TRY(const auto page, co_await metadata_.list_tags(repository_, after, metadata::state::kPageMax));
+    for (auto pages = tag_pages(metadata_, repository_); pages.has_next() && may_continue();) {
+      KR_CO_TRY(const auto page, co_await pages.next());
       for (const auto& tag : page.tags) add(tag.row.digest, true);
       KR_CO_CHECK(co_await drain());
-      if (!page.more || page.tags.empty()) break;
-      after = page.tags.back().tag.str();
     }
     for (std::optional after = metadata::state::NamedManifest{repository_, Digest()}; after && may_continue();) {
       KR_CO_TRY(const auto page, co_await next_untagged(metadata_, repository_, after));

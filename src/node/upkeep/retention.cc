@@ -10,6 +10,7 @@
 #include "src/node/metadata/catalog.h"
 #include "src/node/metadata/client_ask.h"
 #include "src/node/metadata/image.h"
+#include "src/node/metadata/pages.h"
 #include "src/node/upkeep/pull_notes.h"
 #include "src/node/upkeep/untagged.h"
 
@@ -164,15 +165,14 @@ net::Task<RetentionPlan> Retention::plan_own(ShardId shard) const {
   if (rules_.looks_at_pulls()) {
     KR_CO_TRY(noted_for, co_await pulls_noted_for(metadata_));
   }
-  for (metadata::state::ListRepositories question{.after = {}, .limit = kPage};;) {
-    KR_CO_TRY(const auto page, co_await metadata::ask(metadata_, shard, question, Read::kLinearizable));
+  const metadata::state::ListRepositories all{.after = {}, .limit = kPage};
+  for (metadata::Pages pages(metadata_, shard, all, Read::kLinearizable); pages.has_next();) {
+    KR_CO_TRY(const auto page, co_await pages.next());
     for (const Repository& repository : page.repositories) {
       if (rules_.looks_at_tags(repository)) KR_CO_CHECK(co_await plan_tags(repository, noted_for, now, plan));
       if (rules_.untagged(repository) || rules_.looks_at_tags(repository))
         KR_CO_CHECK(co_await plan_orphans(repository, now, plan));
     }
-    if (!page.more || page.repositories.empty()) break;
-    question.after = page.repositories.back().str();
   }
   if (plan.going.size() > kGoingMax) plan.going.resize(kGoingMax);
   co_return plan;

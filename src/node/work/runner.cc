@@ -24,6 +24,17 @@ constexpr std::int64_t kOutputKeptMs = 600'000;
 std::string to_setting(const Record& record) { return encode(record); }
 Result<Record> from_setting(std::string_view text, std::type_identity<Record> /*type*/) { return decode<Record>(text); }
 
+Runner::Runner(std::string node, metadata::Client& metadata, net::Workers& workers, const net::Executor& executor,
+               const Clock& clock)
+    : node_(std::move(node)),
+      metadata_(metadata),
+      clock_(clock),
+      scope_(executor),
+      upkeep_(workers, executor, net::StopStage::kFirst) {
+  upkeep_.add({.name = "jobs.upkeep", .step = [this] { return tidy(); }, .every = 10s});
+  upkeep_.finish_with([this] { return interrupt_all(); });
+}
+
 net::Task<std::shared_ptr<Run>> Runner::submit(Record record, Job job, bool has_reader) {
   if (is_stopping_) co_return fail(Code::kUnavailable, "node {} is stopping; run the command again", node_);
   if (const auto known = runs_.find(record.id); known != runs_.end()) {
@@ -145,6 +156,7 @@ net::Task<> Runner::cancel(std::string id) {
 }
 
 net::Task<> Runner::tidy() {
+  if (runs_.empty()) co_return Result<>();
   for (const auto runs = runs_; const auto& [id, run] : runs) {
     if (!run->is_closed_) continue;
     if (!run->is_stored_) {
@@ -164,23 +176,11 @@ net::Task<> Runner::tidy() {
   co_return Result<>();
 }
 
-net::Task<> Runner::keep_up() {
-  for (;;) {
-    KR_CO_CHECK(co_await net::sleep_for(10s));
-    if (!runs_.empty()) std::ignore = co_await tidy();  // the next round tries again
-  }
-}
-
 net::Task<> Runner::interrupt_all() {
   is_stopping_ = true;
   for (const auto& [id, run] : runs_)
     run->stop({Code::kUnavailable, fmt::format("node {} is stopping; run the command again", node_)});
   co_return co_await scope_.stop(kQuorumTimeout);
-}
-
-void Runner::stop() {
-  upkeep_.stop_and_wait();
-  std::ignore = net::block_on(executor(), interrupt_all());
 }
 
 }  // namespace kraken::jobs

@@ -1,9 +1,9 @@
 #pragma once
 // Runs jobs on this node, independently of the requests that start them. Their records are replicated, so any node can
-// list and cancel them. Threads: the loop of executor(), except start and stop. Lifetime: stop() before the references
-// go.
+// list and cancel them. Threads: the loop of executor(), except for construction. Lifetime: its Workers stop
+// before the references go.
 
-#include "src/net/scope.h"
+#include "src/net/workers.h"
 #include "src/node/work/run.h"
 
 namespace kraken::jobs {
@@ -12,13 +12,10 @@ class Runner {
  public:
   static constexpr std::size_t kActiveMax = 64;  // on one node
 
-  Runner(std::string node, metadata::Client& metadata, const net::Executor& executor,
-         const Clock& clock = system_clock())
-      : node_(std::move(node)), metadata_(metadata), clock_(clock), upkeep_(executor), scope_(executor) {}
+  /// Stopping `workers` interrupts the jobs, and records that if the node can still write.
+  Runner(std::string node, metadata::Client& metadata, net::Workers& workers, const net::Executor& executor,
+         const Clock& clock = system_clock());
 
-  void start() { upkeep_.spawn("jobs.upkeep", keep_up()); }
-  /// Interrupts the jobs, and records that if the node can still write. Not on a loop.
-  void stop();
   const net::Executor& executor() const { return scope_.executor(); }
 
   /// Starts a job. An empty `record.id` is generated, and a known one returns that run. With `has_reader`, the output
@@ -38,14 +35,13 @@ class Runner {
   net::Task<std::vector<Record>> list();
   /// Returns before the job has stopped.
   net::Task<> cancel(std::string id);
-  /// Stores the results that could not be stored before, and erases old records. start() repeats it.
+  /// Stores the results that could not be stored before, and erases old records. A worker repeats it.
   net::Task<> tidy();
 
  private:
   net::Task<> supervise(std::shared_ptr<Run> run, Job job);
   net::Task<> store(Record record);
   net::Task<std::vector<Record>> load(metadata::Read read);
-  net::Task<> keep_up();
   net::Task<> interrupt_all();
 
   const std::string node_;
@@ -54,8 +50,8 @@ class Runner {
   std::map<std::string, std::shared_ptr<Run>> runs_;  // by ID
   std::map<std::string, std::weak_ptr<void>> locks_;
   bool is_stopping_ = false;
-  net::Scope upkeep_;
-  net::Scope scope_;
+  net::Scope scope_;  // the jobs
+  net::WorkerScope upkeep_;
 };
 
 }  // namespace kraken::jobs

@@ -15,6 +15,7 @@ using metadata::ShardId;
 
 constexpr Backoff kRetry{1min, 1h};
 constexpr Backoff kPoll{2s, 30s};
+constexpr net::Worker::FailureLog kNotScheduled{log::Level::kDebug, "jobs.not_scheduled"};
 constexpr std::int64_t kSkewMsMax = 3'600'000;  // a time further ahead came from a wrong clock
 
 std::int64_t leading_number(const std::string& text) { return std::strtoll(text.c_str(), nullptr, 10); }
@@ -33,47 +34,28 @@ std::int64_t Scheduler::Entry::due_ms(ShardId shard, std::int64_t now_ms) const 
   return first + ((last->second - first) / interval + 1) * interval;
 }
 
-void Scheduler::start() {
-  for (std::size_t i = 0; i < entries_.size(); ++i) scope_.spawn("jobs.schedule", keep_polling(i));
-  for (const ClusterSchedule& schedule : cluster_schedules_) scope_.spawn("jobs.schedule", keep_polling(schedule));
+void Scheduler::add(Schedule schedule) {
+  scope_.add({.name = "schedule." + schedule.kind + (schedule.subject.empty() ? "" : "/" + schedule.subject),
+              .step = std::bind_front(&Scheduler::poll, this, entries_.size()),
+              .pause = [last = Duration()]() mutable { return last = kPoll.next(last); },
+              .on_failure = kNotScheduled});
+  entries_.push_back({std::move(schedule), unix_ms(clock_)});
 }
 
-void Scheduler::leadership(ShardId shard, bool leads) {
-  const std::scoped_lock lock(mutex_);
-  if (leads) {
-    led_.try_emplace(shard, clock_.monotonic());
-  } else {
-    led_.erase(shard);
-  }
+void Scheduler::add_for_cluster(ClusterSchedule schedule) {
+  scope_.add({.name = "schedule." + schedule.kind,
+              .step = std::bind_front(&Scheduler::poll_for_cluster, this, cluster_schedules_.size()),
+              .every = 5s,
+              .on_failure = kNotScheduled});
+  cluster_schedules_.push_back(std::move(schedule));
 }
 
-Scheduler::LedShards Scheduler::led() const {
-  const std::scoped_lock lock(mutex_);
-  return led_;
-}
-
-bool Scheduler::has_led(ShardId shard, MonotonicTime since) const {
-  const std::scoped_lock lock(mutex_);
-  const auto found = led_.find(shard);
-  return found != led_.end() && found->second <= since;
-}
-
-net::Task<> Scheduler::keep_polling(std::size_t index) {
-  for (Duration pause = kPoll.min;; pause = kPoll.next(pause)) {
-    KR_CO_CHECK(co_await net::sleep_for(pause));
-    const auto polled = co_await poll(index);
-    if (!polled) log::debug("jobs.not_scheduled", "error=\"{}\"", polled.error().detail);
-  }
-}
-
-net::Task<> Scheduler::keep_polling(ClusterSchedule schedule) {
+net::Task<> Scheduler::poll_for_cluster(std::size_t index) {
+  const ClusterSchedule& schedule = cluster_schedules_.at(index);
+  KR_CO_TRY(const bool is_due, co_await schedule.is_due());
   const Record request{.kind = schedule.kind, .subject = schedule.subject, .by = "schedule"};
-  for (;;) {
-    KR_CO_CHECK(co_await net::sleep_for(5s));
-    const auto is_due = co_await schedule.is_due();
-    if (!is_due) log::debug("jobs.not_scheduled", "error=\"{}\"", is_due.error().detail);
-    if (is_due.value_or(false)) std::ignore = co_await runner_.run(request, schedule.job);  // or it stays due
-  }
+  if (is_due) KR_CO_CHECK(co_await runner_.run(request, schedule.job));
+  co_return Result<>();
 }
 
 net::Task<> Scheduler::forget_unused() {
@@ -116,7 +98,7 @@ net::Task<> Scheduler::sync(Entry& entry) {
 std::vector<ShardId> Scheduler::due_shards(const Entry& entry) const {
   std::vector<ShardId> due;
   const std::int64_t now = unix_ms(clock_);
-  for (const auto& [shard, since] : led())
+  for (const ShardId shard : leadership_.shards())
     if (entry.due_ms(shard, now) <= now) due.push_back(shard);
   return due;
 }
@@ -148,7 +130,7 @@ net::Task<> Scheduler::run_due(Entry& entry, Run& run) {
   Result<> result;
   for (const ShardId shard : shards) {
     KR_CO_CHECK(run.check());
-    if (!led().contains(shard) || !entry.schedule.why_paused().empty()) continue;
+    if (!leadership_.leads(shard) || !entry.schedule.why_paused().empty()) continue;
     auto done = co_await entry.schedule.job(run, shard);
     if (done) done = co_await mark_done(entry, shard);
     if (done) ++run.record.done;

@@ -2,11 +2,10 @@
 // Starts periodic jobs on the shards that this node leads. The start of each schedule and the last run on each shard
 // are replicated, so neither a restart nor a new leader delays or repeats a run.
 //
-// Threads: the runner's loop, except where noted. Lifetime: this and the runner stop before either is destroyed.
-
-#include <mutex>
+// Threads: the runner's loop. Lifetime: the Workers stop before this or the runner is destroyed.
 
 #include "src/node/metadata/setting_kinds.h"
+#include "src/node/work/leadership.h"
 #include "src/node/work/runner.h"
 
 namespace kraken::jobs {
@@ -32,23 +31,19 @@ struct ClusterSchedule {
 
 class Scheduler {
  public:
-  /// Each with the time since which this node leads it.
-  using LedShards = std::map<metadata::ShardId, MonotonicTime>;
+  Scheduler(Runner& runner, metadata::Client& metadata, const Leadership& leadership, net::Workers& workers,
+            const Clock& clock = system_clock())
+      : runner_(runner),
+        metadata_(metadata),
+        leadership_(leadership),
+        clock_(clock),
+        scope_(workers, runner.executor(), net::StopStage::kFirst) {}
 
-  Scheduler(Runner& runner, metadata::Client& metadata, const Clock& clock = system_clock())
-      : runner_(runner), metadata_(metadata), clock_(clock), scope_(runner.executor()) {}
+  // Both are called before the Workers start.
+  void add(Schedule schedule);
+  void add_for_cluster(ClusterSchedule schedule);
 
-  /// REQUIRES: before start().
-  void add(Schedule schedule) { entries_.push_back({std::move(schedule), unix_ms(clock_)}); }
-  void add_for_cluster(ClusterSchedule schedule) { cluster_schedules_.push_back(std::move(schedule)); }
-  // From any thread; stop() not from a loop.
-  void start();
-  void stop() { scope_.stop_and_wait(); }
-  void leadership(metadata::ShardId shard, bool leads);
-  LedShards led() const;
-  bool has_led(metadata::ShardId shard, MonotonicTime since) const;
-
-  /// Runs the schedule with this index if it is due. start() repeats it.
+  /// Runs the schedule with this index if it is due. A worker repeats it.
   net::Task<> poll(std::size_t index);
   net::Task<std::vector<ScheduleStatus>> status();
   /// Erases the rows of schedules that have not been configured for a month, such as those of a removed remote.
@@ -67,8 +62,7 @@ class Scheduler {
     std::int64_t due_ms(metadata::ShardId shard, std::int64_t now_ms) const;
   };
 
-  net::Task<> keep_polling(std::size_t index);
-  net::Task<> keep_polling(ClusterSchedule schedule);
+  net::Task<> poll_for_cluster(std::size_t index);
   /// Reads the replicated times, and registers the schedule if it is new or has changed.
   net::Task<> sync(Entry& entry);
   std::vector<metadata::ShardId> due_shards(const Entry& entry) const;
@@ -77,12 +71,11 @@ class Scheduler {
 
   Runner& runner_;
   metadata::Client& metadata_;
+  const Leadership& leadership_;
   const Clock& clock_;
   std::vector<Entry> entries_;
   std::vector<ClusterSchedule> cluster_schedules_;
-  mutable std::mutex mutex_;  // guards led_
-  LedShards led_;
-  net::Scope scope_;  // last
+  net::WorkerScope scope_;  // last
 };
 
 }  // namespace kraken::jobs

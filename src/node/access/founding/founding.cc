@@ -14,6 +14,7 @@
 #include "src/net/parallel.h"
 #include "src/net/pki_files.h"
 #include "src/net/scope.h"
+#include "src/net/workers.h"
 
 namespace kraken::access {
 namespace {
@@ -46,8 +47,7 @@ Result<> found_cluster(const TlsDirectory& directory) {
 class WaitingServer {
  public:
   WaitingServer(net::OwnAddressOptions addresses, net::Loops& loops)
-      : loops_(loops), address_(std::move(addresses)), watching_(loops.at(0).executor()) {}
-  ~WaitingServer() { watching_.stop_and_wait(); }
+      : loops_(loops), address_(std::move(addresses)), watching_(workers_, loops.at(0).executor()) {}
   WaitingServer(const WaitingServer&) = delete;
   WaitingServer& operator=(const WaitingServer&) = delete;
 
@@ -66,9 +66,8 @@ class WaitingServer {
     server_.emplace(loops_, pool, std::move(router), http::Limits{}, nullptr, "admin", std::move(security));
 
     KR_CHECK(net::block_on(loops_.at(0).executor(), address_.look()));
-    watching_.spawn(
-        "founding.own_address",
-        address_.watch(address_.told(), [](const net::ToldAddress&) -> net::Task<void> { co_return Result<>{}; }));
+    watching_.add(address_.watch());
+    workers_.start();
     return server_->listen(address_.listen(), port);
   }
 
@@ -89,7 +88,8 @@ class WaitingServer {
   std::string waits_for_ = "the cluster's CA";  // guarded by mutex_
   net::OwnAddress address_;
   std::optional<http::Server> server_;
-  net::Scope watching_;
+  net::Workers workers_;
+  net::WorkerScope watching_;
 };
 
 /// Asks all other nodes at once.

@@ -91,15 +91,11 @@ void Renewal::refresh() {
   if (const auto done = run(); !done) log::error("tls.not_renewed", "error=\"{}\"", done.error().detail);
 }
 
-net::Task<void> Renewal::watch(net::FilePool& pool) {
-  const auto work = [this]() -> Result<> {
-    refresh();
-    return {};
-  };
-  for (;;) {
-    KR_CO_CHECK(co_await net::sleep_for(std::chrono::minutes(1)));
-    (void)co_await pool.run(work);  // if the pool is full, the next round does it
-  }
+net::Worker Renewal::watch(net::FilePool& pool) {
+  return {.name = "certificates.renewal",
+          .step = [this, &pool] { return pool.run([this] { return run(); }); },
+          .every = std::chrono::minutes(1),
+          .on_failure = {log::Level::kError, "tls.not_renewed"}};
 }
 
 }  // namespace kraken::access

@@ -8,6 +8,7 @@
 
 #include "config/host.h"
 #include "src/net/task.h"
+#include "src/net/workers.h"
 #include "src/node/access/founding/tls_directory.h"
 
 namespace kraken::net {
@@ -28,8 +29,8 @@ class Renewal {
   Result<> run(WallTime now = system_clock().wall(), const config::HostIdentity& host = config::host_identity());
   /// `run`, with the error in the log.
   void refresh();
-  /// Refreshes every minute until cancelled.
-  net::Task<void> watch(net::FilePool& pool);
+  /// A worker that renews every minute.
+  net::Worker watch(net::FilePool& pool);
 
  private:
   std::vector<std::string> names(const config::HostIdentity& host) const;

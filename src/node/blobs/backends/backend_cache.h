@@ -68,8 +68,8 @@ class BackendCache : public Component {
   std::vector<std::string> losses() const;
   /// kConflict: the fetch has stored the blob.
   net::Task<TorrentInfo> describe_fetch(HashRequest request);
-  /// Forgets the losses that a push or a delete has since resolved. Runs until cancelled.
-  net::Task<void> watch_losses();
+  /// Forgets the losses that a push or a delete has since resolved.
+  net::Task<void> check_losses();
 
   /// The backend of this namespace's blobs, or null.
   const backend::Place* place_of(std::string_view name) const {

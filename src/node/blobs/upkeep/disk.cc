@@ -8,7 +8,6 @@ namespace kraken::blobs {
 namespace {
 
 constexpr Duration kAsk = std::chrono::seconds(1);
-constexpr Duration kLook = std::chrono::seconds(2);
 constexpr Duration kBorrowFor = std::chrono::minutes(5);
 constexpr std::uint64_t kBodyStepBytes = 8 << 20;  // read between two checks of the free space
 // A seeder closes an evicted blob's file within three seconds of its last piece.
@@ -159,26 +158,23 @@ net::Task<std::string> Disk::room_elsewhere() {
                  options_.self, others);
 }
 
-net::Task<void> Disk::watch_room() {
-  auto self = retain(this);
-  for (;;) {
-    KR_CO_CHECK(co_await net::sleep_for(kLook));
-    if (const auto probed = co_await probe(); !probed && probed.error().code == Code::kCancelled) co_return probed;
-    const auto here = co_await has_room_here();
-    const auto spare = co_await file_pool_.run([this] { return store_.check_space(options_.short_of_space_bytes); });
-    is_short_ = !spare;
-    Room room = Room::kHere;
-    if (here && !*here) {
-      const auto other = co_await room_elsewhere();
-      if (!other && other.error().code == Code::kCancelled) co_return std::unexpected(other.error());
-      room = other ? Room::kElsewhere : Room::kNowhere;
-    }
-    if (room_.exchange(room) != room)
-      log::warn("blobs.room", "full={} {}", room != Room::kHere,
-                room == Room::kHere        ? "This node accepts uploads"
-                : room == Room::kElsewhere ? "Uploads to this node are forwarded to other nodes"
-                                           : "No node has free space; uploads are rejected");
+net::Task<void> Disk::check_room() {
+  if (const auto probed = co_await probe(); !probed && probed.error().code == Code::kCancelled) co_return probed;
+  const auto here = co_await has_room_here();
+  const auto spare = co_await file_pool_.run([this] { return store_.check_space(options_.short_of_space_bytes); });
+  is_short_ = !spare;
+  Room room = Room::kHere;
+  if (here && !*here) {
+    const auto other = co_await room_elsewhere();
+    if (!other && other.error().code == Code::kCancelled) co_return std::unexpected(other.error());
+    room = other ? Room::kElsewhere : Room::kNowhere;
   }
+  if (room_.exchange(room) != room)
+    log::warn("blobs.room", "full={} {}", room != Room::kHere,
+              room == Room::kHere        ? "This node accepts uploads"
+              : room == Room::kElsewhere ? "Uploads to this node are forwarded to other nodes"
+                                         : "No node has free space; uploads are rejected");
+  co_return Result<>();
 }
 
 }  // namespace kraken::blobs

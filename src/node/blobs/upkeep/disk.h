@@ -26,7 +26,8 @@ class Disk : public Component {
   net::Task<bool> has_room_here();
   /// The label of another node that takes uploads, for a node whose disk is full. kDiskFull: none does.
   net::Task<std::string> room_elsewhere();
-  net::Task<void> watch_room();
+  /// Finds out where uploads can go. A worker repeats it.
+  net::Task<void> check_room();
   /// As of the last two seconds.
   Room room() const { return room_; }
   /// Tries a write, and updates `failure`. kDiskFull if it fails.

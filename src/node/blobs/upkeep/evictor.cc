@@ -4,12 +4,12 @@
 #include <vector>
 
 #include "src/base/log.h"
-#include "src/net/scope.h"
 #include "src/node/blobs/backends/backend_cache.h"
 #include "src/node/blobs/counters.h"
 #include "src/node/blobs/runs.h"
 #include "src/node/blobs/upkeep/disk.h"
 #include "src/node/blobs/upkeep/eviction_queue.h"
+#include "src/node/metadata/pages.h"
 
 namespace kraken::blobs {
 namespace {
@@ -23,12 +23,16 @@ std::uint64_t share(std::uint64_t bytes, std::uint32_t percent) { return bytes /
 
 }  // namespace
 
-struct Evictor::Impl : std::enable_shared_from_this<Impl> {
+struct Evictor::Impl {
   Impl(EvictorOptions with, metadata::Client& client, Service& service, blob::Store& files, net::FilePool& on,
-       net::Loop& loop)
-      : options(std::move(with)), metadata(client), blobs(service), store(files), pool(on), scope(loop.executor()) {}
+       net::Workers& workers, net::Loop& loop)
+      : options(std::move(with)),
+        metadata(client),
+        blobs(service),
+        store(files),
+        pool(on),
+        scope(workers, loop.executor()) {}
 
-  net::Task<void> run();
   net::Task<void> round();
   net::Task<bool> reclaim(std::uint64_t bytes, blob::Reserve reserve, Evictable what);
   struct Goal {
@@ -65,7 +69,7 @@ struct Evictor::Impl : std::enable_shared_from_this<Impl> {
   EvictionQueue queue;
   MonotonicTime scan_after{};
   Runs scans;
-  net::Scope scope;
+  net::WorkerScope scope;
 };
 
 Result<std::uint64_t> Evictor::Impl::excess() const {
@@ -89,8 +93,9 @@ Result<std::uint64_t> Evictor::Impl::excess() const {
 
 net::Task<std::size_t> Evictor::Impl::scan_shard(metadata::ShardId shard) {
   std::size_t rows = 0;
-  for (metadata::state::ListBlobs query;;) {
-    KR_CO_TRY(const auto page, co_await metadata.list_blobs(shard, query, metadata::Read::kLocal));
+  for (metadata::Pages pages(metadata, shard, metadata::state::ListBlobs(), metadata::Read::kLocal);
+       pages.has_next();) {
+    KR_CO_TRY(const auto page, co_await pages.next());
     std::vector<std::pair<EvictionQueue::Kind, EvictionQueue::Entry>> found;
     for (const auto& [digest, row] : page.blobs)
       if (const auto kind = EvictionQueue::kind_of(row); kind && row.holder(store.id()) != nullptr)
@@ -102,9 +107,8 @@ net::Task<std::size_t> Evictor::Impl::scan_shard(metadata::ShardId shard) {
     if (!found.empty()) KR_CO_CHECK(co_await pool.run(add_times));
     for (const auto& [kind, entry] : found) queue.add(kind, entry);
     rows += page.blobs.size();
-    if (!page.more) co_return rows;
-    query.after = page.blobs.back().digest;
   }
+  co_return rows;
 }
 
 net::Task<void> Evictor::Impl::scan_now() {
@@ -202,26 +206,19 @@ net::Task<void> Evictor::Impl::round() {
   co_return Result<>();
 }
 
-net::Task<void> Evictor::Impl::run() {
-  auto self = shared_from_this();
-  for (;;) {
-    KR_CO_CHECK(co_await net::sleep_for(options.interval));
-    const auto done = co_await round();
-    if (!done && done.error().code == Code::kCancelled) co_return done;
-    if (!done) log::warn("blobs.eviction_failed", "error=\"{}\"", done.error().to_string());
-  }
-}
-
 Evictor::Evictor(EvictorOptions options, metadata::Client& metadata, Service& blobs, blob::Store& store,
-                 net::FilePool& pool, net::Loop& loop)
-    : impl_(std::make_shared<Impl>(std::move(options), metadata, blobs, store, pool, loop)) {}
-Evictor::~Evictor() { stop(); }
-void Evictor::start() {
-  impl_->blobs.disk.set_reclaimer([impl = impl_.get()](std::uint64_t bytes, blob::Reserve reserve, Evictable what) {
+                 net::FilePool& pool, net::Workers& workers, net::Loop& loop)
+    : impl_(std::make_unique<Impl>(std::move(options), metadata, blobs, store, pool, workers, loop)) {
+  Impl* const impl = impl_.get();
+  blobs.disk.set_reclaimer([impl](std::uint64_t bytes, blob::Reserve reserve, Evictable what) {
     return net::on(impl->scope.executor(), impl->reclaim(bytes, reserve, what));
   });
-  impl_->scope.spawn("blobs.evict", impl_->run());
+  impl->scope.add({.name = "blobs.evict",
+                   .step = [impl] { return impl->round(); },
+                   .every = impl->options.interval,
+                   .on_failure = {log::Level::kWarn, "blobs.eviction_failed"}});
 }
-void Evictor::stop() { impl_->scope.stop_and_wait(); }
+
+Evictor::~Evictor() = default;
 
 }  // namespace kraken::blobs

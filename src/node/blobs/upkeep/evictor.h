@@ -6,8 +6,7 @@
 //   from `above` to `down_to`    those and cached upstream blobs, unless they were just read
 //   an upload does not fit       the same, however recently read
 //
-// Threads: one loop; start and stop from any. Lifetime: stop() before the references go; the service stops before
-// this goes.
+// Threads: one loop. Lifetime: the Workers stop before the references go; the service stops before this goes.
 
 #include <cstdint>
 #include <functional>
@@ -18,6 +17,7 @@
 #include "src/base/file.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
+#include "src/net/workers.h"
 #include "src/node/blobs/service.h"
 #include "src/node/metadata/client.h"
 #include "storage/blob/store.h"
@@ -36,18 +36,14 @@ struct EvictorOptions {
 class Evictor {
  public:
   Evictor(EvictorOptions options, metadata::Client& metadata, Service& blobs, blob::Store& store, net::FilePool& pool,
-          net::Loop& loop);
+          net::Workers& workers, net::Loop& loop);
   ~Evictor();
   Evictor(const Evictor&) = delete;
   Evictor& operator=(const Evictor&) = delete;
 
-  void start();
-  /// Not on the loop. Repeating it is harmless.
-  void stop();
-
  private:
   struct Impl;
-  std::shared_ptr<Impl> impl_;
+  std::unique_ptr<Impl> impl_;
 };
 
 }  // namespace kraken::blobs

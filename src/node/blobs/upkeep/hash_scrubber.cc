@@ -44,7 +44,7 @@ std::string_view name(HashScrubber::Finding finding) {
   return kFindings.at(static_cast<std::size_t>(finding));
 }
 
-HashScrubber::HashScrubber(Options options, Service& blobs, blob::Store& store, net::Loop& loop)
+HashScrubber::HashScrubber(Options options, Service& blobs, blob::Store& store, net::Workers& workers, net::Loop& loop)
     : options_(std::move(options)),
       blobs_(blobs),
       store_(store),
@@ -53,8 +53,13 @@ HashScrubber::HashScrubber(Options options, Service& blobs, blob::Store& store, 
       finished_at_(
           metrics::gauge("kraken_scrub_last_pass_timestamp_seconds",
                          "Unix time at which the node last finished hashing all its blob files; 0 if it never has")),
-      scope_(loop.executor()) {
+      scope_(workers, loop.executor()) {
   load();
+  scope_.add({.name = "blobs.hash_scrub",
+              .step = [this] { return step(); },
+              .pause = [this] { return until_due(); },
+              .first = net::Worker::kAtOnce,
+              .woken_by = &requested_});
 }
 
 void HashScrubber::request() {
@@ -95,27 +100,25 @@ net::Task<> HashScrubber::save(bool is_urgent) {
   co_return Result<>();
 }
 
-net::Task<> HashScrubber::run() {
-  for (;;) {
-    KR_CO_CHECK(co_await save(true));
-    if (!position_.after) KR_CO_CHECK(co_await wait_until_due());
+net::Task<> HashScrubber::step() {
+  if (until_due() <= 0s) {
     if (const bool is_requested = has_request_.exchange(false); is_requested || !position_.after) {
       position_.is_requested = is_requested;
       position_.after = Digest();
-      KR_CO_CHECK(co_await save(true));
     }
+    KR_CO_CHECK(co_await save(true));
     KR_CO_CHECK(co_await choose_rate());
     KR_CO_CHECK(co_await pass());
   }
-}
-
-net::Task<> HashScrubber::wait_until_due() {
-  const std::uint64_t seen = requested_.version(), now = unix_seconds();
+  const std::uint64_t now = unix_seconds();
   const std::chrono::seconds idle(now - std::min(now, position_.idle_since));
   const Duration pause = std::min(options_.interval, options_.period / 4);
-  if (has_request_ || idle >= pause) co_return Result<>();
-  const auto waited = co_await requested_.wait(seen, pause - idle);
-  co_return !waited && waited.error().code == Code::kCancelled ? waited : Result<>();
+  due_at_ = system_clock().monotonic() + pause - std::min<Duration>(idle, pause);
+  co_return co_await save(true);
+}
+
+Duration HashScrubber::until_due() const {
+  return position_.after || has_request_ ? net::Worker::kAtOnce : due_at_ - system_clock().monotonic();
 }
 
 net::Task<> HashScrubber::choose_rate() {
@@ -124,7 +127,7 @@ net::Task<> HashScrubber::choose_rate() {
     const auto files = co_await pool_.run([&] { return stored_files(store_, directory); });
     if (!files || files->empty()) continue;  // pass() reports the error
     for (const StoredFile& one : *files) total += one.bytes + kSeekCostBytes;
-    KR_CO_CHECK(co_await net::sleep_for(1ms));  // so that stop() need not wait for a large store
+    KR_CO_CHECK(co_await net::sleep_for(1ms));  // so that stopping need not wait for a large store
   }
   bytes_per_second_ = std::max(static_cast<double>(total) / Seconds(options_.period / 2).count(),
                                position_.is_requested ? kRequestedBytesPerSecond : kSlowestBytesPerSecond);

@@ -3,15 +3,14 @@
 // half the period, which leaves time for the pause after it, for downtime and for new blobs. Its position survives
 // restarts (docs/formats/scrub.md).
 //
-// Threads: any, except that stop() is not for a loop. Lifetime: stop() before the references go.
+// Threads: any. Lifetime: the Workers stop before the references go.
 
 #include <atomic>
 #include <mutex>
 
 #include "src/base/metrics.h"
-#include "src/net/event.h"
 #include "src/net/file_pool.h"
-#include "src/net/scope.h"
+#include "src/net/workers.h"
 #include "src/node/blobs/service.h"
 
 namespace kraken::blobs {
@@ -35,10 +34,8 @@ class HashScrubber {
   };
   enum class Finding : std::uint8_t { kIntact, kMissing, kCorrupt, kReplaced };
 
-  HashScrubber(Options options, Service& blobs, blob::Store& store, net::Loop& loop);
+  HashScrubber(Options options, Service& blobs, blob::Store& store, net::Workers& workers, net::Loop& loop);
 
-  void start() { scope_.spawn("blobs.hash_scrub", run()); }
-  void stop() { scope_.stop_and_wait(); }
   /// Starts a pass from the first file.
   void request();
   /// Hashes one file at full speed.
@@ -46,8 +43,8 @@ class HashScrubber {
   Status status() const;
 
  private:
-  net::Task<> run();
-  net::Task<> wait_until_due();
+  net::Task<> step();
+  Duration until_due() const;
   net::Task<> pass();
   net::Task<> choose_rate();
   net::Task<Finding> hash(Digest digest, bool replaces, bool is_paced);
@@ -68,11 +65,12 @@ class HashScrubber {
   // On the loop only.
   Position position_;
   double bytes_per_second_ = 0;
-  MonotonicTime next_read_, saved_;
+  MonotonicTime next_read_{}, saved_{};
+  MonotonicTime due_at_ = MonotonicTime::max();  // of the next unrequested pass; the first step sets it
 
   mutable std::mutex mutex_;
   Status status_;     // by mutex_
-  net::Scope scope_;  // last
+  net::WorkerScope scope_;  // last
 };
 
 std::string_view name(HashScrubber::Finding finding);

@@ -9,24 +9,34 @@
 #include "src/node/blobs/upkeep/replicas.h"
 #include "src/net/deadline.h"
 #include "src/net/event.h"
-#include "src/net/scope.h"
+#include "src/node/metadata/pages.h"
 
 namespace kraken::blobs {
 
 using metadata::ShardId;
 
-struct Scrubber::Impl : std::enable_shared_from_this<Impl> {
+struct Scrubber::Impl {
   struct File {
     Digest digest;
     std::uint64_t bytes = 0;
   };
 
   Impl(ScrubberOptions options_, metadata::Client& metadata_, Service& blobs_, blob::Store& store_, net::FilePool& pool_,
-       net::Loop& loop)
-      : options(std::move(options_)), metadata(metadata_), blobs(blobs_), store(store_), pool(pool_), scope(loop.executor()) {}
+       net::Workers& workers, net::Loop& loop)
+      : options(std::move(options_)), metadata(metadata_), blobs(blobs_), store(store_), pool(pool_), scope(workers, loop.executor()) {
+    scope.add({.name = "blobs.scrub",
+               .step = [this] { return round(); },
+               .pause = [this] { return pause(); },
+               .first = options.first,
+               .woken_by = &event,
+               .retry = Backoff{options.retry, options.retry},
+               .on_failure = {log::Level::kDebug, "blobs.scrub_waits"}});
+  }
 
-  net::Task<void> run();
+  /// After an error, the next call continues the same round at the shard that failed.
   net::Task<void> round();
+  net::Task<void> begin_round();
+  Duration pause() const;
   net::Task<void> shard(ShardId id);
   net::Task<void> close_look(Digest digest);
   net::Task<void> pace(std::size_t records);
@@ -48,60 +58,46 @@ struct Scrubber::Impl : std::enable_shared_from_this<Impl> {
   net::Event event;
   std::atomic<bool> asked{false};
   // Of this round; on the loop alone:
+  std::uint32_t shards_done = 0;
   Orphans orphans = Orphans::kGo;
   bool all_returned = true;
   mutable std::mutex mutex;
   ScrubberStatus status;
-  net::Scope scope;  // last
+  net::WorkerScope scope;  // last
 };
 
-net::Task<void> Scrubber::Impl::run() {
-  auto self = shared_from_this();
-  Duration wait = options.first;
-  for (;;) {
-    const std::uint64_t seen = event.version();
-    if (!asked.exchange(false)) {
-      auto waited = co_await event.wait(seen, wait);
-      if (!waited && waited.error().code == Code::kCancelled) co_return waited;
-      asked = false;
-    }
-    note([](ScrubberStatus& now) {
-      now.running = true;
-      now.files = now.records = now.waits = 0;
-    });
-    auto policy = co_await pool.run([this]() -> Result<Orphans> { return options.orphans ? options.orphans() : Orphans::kGo; });
-    if (!policy && policy.error().code == Code::kCancelled) co_return std::unexpected(std::move(policy).error());
-    orphans = policy.value_or(Orphans::kStay);
-    all_returned = true;
-    auto done = co_await round();
-    if (done && orphans == Orphans::kReturn && all_returned && options.returned) {
-      done = co_await pool.run([this]() -> Result<> {
-        options.returned();
-        return {};
-      });
-    }
-    note([&](ScrubberStatus& now) {
-      now.running = false;
-      if (done) ++now.rounds;
-      if (done) now.is_requested = asked;
-    });
-    if (!done && done.error().code == Code::kCancelled) co_return done;
-    wait = done ? options.interval : options.retry;
-    if (status_now().waits > 0) wait = std::min(wait, options.undecided);
-  }
+net::Task<void> Scrubber::Impl::begin_round() {
+  asked = false;
+  shards_done = 0;
+  all_returned = true;
+  note([](ScrubberStatus& now) {
+    now.running = true;
+    now.files = now.records = now.waits = 0;
+  });
+  const auto policy = co_await pool.run([this]() -> Result<Orphans> { return options.orphans ? options.orphans() : Orphans::kGo; });
+  orphans = policy.value_or(Orphans::kStay);
+  if (!policy && policy.error().code == Code::kCancelled) co_return std::unexpected(policy.error());
+  co_return Result<>();
 }
 
 net::Task<void> Scrubber::Impl::round() {
-  for (std::uint32_t number = 1; number <= metadata.shards().count(); ++number) {
-    for (;;) {
-      auto done = co_await shard(ShardId(static_cast<std::uint16_t>(number)));
-      if (done) break;
-      if (done.error().code == Code::kCancelled) co_return done;
-      log::debug("blobs.scrub_waits", "shard={} error={}", number, done.error().to_string());
-      KR_CO_CHECK(co_await net::sleep_for(options.retry));
-    }
+  if (!status_now().running) KR_CO_CHECK(co_await begin_round());
+  for (; shards_done < metadata.shards().count(); ++shards_done) KR_CO_CHECK(co_await shard(metadata.shards().at(shards_done)));
+  if (orphans == Orphans::kReturn && all_returned && options.returned) {
+    const auto record = net::blocking_step(pool, options.returned);
+    KR_CO_CHECK(co_await record());
   }
+  note([&](ScrubberStatus& now) {
+    now.running = false;
+    ++now.rounds;
+    now.is_requested = asked;
+  });
   co_return Result<>();
+}
+
+Duration Scrubber::Impl::pause() const {
+  if (asked) return net::Worker::kAtOnce;
+  return status_now().waits > 0 ? std::min(options.interval, options.undecided) : options.interval;
 }
 
 net::Task<void> Scrubber::Impl::pace(std::size_t records) {
@@ -142,9 +138,8 @@ net::Task<void> Scrubber::Impl::shard(ShardId id) {
   }));
   const StoreId self = store.id();
   auto file = files.begin();
-  metadata::state::ListBlobs query{.after = std::nullopt, .limit = metadata::state::kPageMax};
-  for (;;) {
-    KR_CO_TRY(const auto page, co_await metadata.list_blobs(id, query, metadata::Read::kLocal));
+  for (metadata::Pages pages(metadata, id, metadata::state::ListBlobs(), metadata::Read::kLocal); pages.has_next();) {
+    KR_CO_TRY(const auto page, co_await pages.next());
     for (const metadata::state::NamedBlob& record : page.blobs) {
       for (; file != files.end() && file->digest < record.digest; ++file) KR_CO_CHECK(co_await close_look(file->digest));
       const bool there = file != files.end() && file->digest == record.digest;
@@ -155,8 +150,6 @@ net::Task<void> Scrubber::Impl::shard(ShardId id) {
     }
     note([&](ScrubberStatus& now) { now.records += page.blobs.size(); });
     KR_CO_CHECK(co_await pace(page.blobs.size()));
-    if (!page.more || page.blobs.empty()) break;
-    query.after = page.blobs.back().digest;
   }
   for (; file != files.end(); ++file) KR_CO_CHECK(co_await close_look(file->digest));
   note([&](ScrubberStatus& now) { now.files += files.size(); });
@@ -164,11 +157,9 @@ net::Task<void> Scrubber::Impl::shard(ShardId id) {
 }
 
 Scrubber::Scrubber(ScrubberOptions options, metadata::Client& metadata, Service& blobs, blob::Store& store, net::FilePool& pool,
-                   net::Loop& loop)
-    : impl_(std::make_shared<Impl>(std::move(options), metadata, blobs, store, pool, loop)) {}
-Scrubber::~Scrubber() { stop(); }
-void Scrubber::start() { impl_->scope.spawn("blobs.scrub", impl_->run()); }
-void Scrubber::stop() { impl_->scope.stop_and_wait(); }
+                   net::Workers& workers, net::Loop& loop)
+    : impl_(std::make_unique<Impl>(std::move(options), metadata, blobs, store, pool, workers, loop)) {}
+Scrubber::~Scrubber() = default;
 void Scrubber::now() {
   impl_->note([this](ScrubberStatus& status) { status.is_requested = impl_->asked = true; });
   impl_->event.notify();

@@ -3,13 +3,14 @@
 // does not match to Replicas::scrub, which reads again under the digest's lock and decides. The comparison itself uses whatever
 // a replica has, so it costs no quorum, and what is only late in a replica is found to be good.
 //
-// Threads: one loop; start, stop, now and status from any. Lifetime: stop() before the references go.
+// Threads: one loop; now and status from any. Lifetime: the Workers stop before the references go.
 
 #include <cstdint>
 #include <functional>
 #include <memory>
 
 #include "src/base/clock.h"
+#include "src/net/workers.h"
 #include "src/node/blobs/service.h"
 #include "src/node/metadata/client.h"
 #include "src/net/file_pool.h"
@@ -48,21 +49,18 @@ struct ScrubberStatus {
 class Scrubber {
  public:
   Scrubber(ScrubberOptions options, metadata::Client& metadata, Service& blobs, blob::Store& store, net::FilePool& pool,
-           net::Loop& loop);
+           net::Workers& workers, net::Loop& loop);
   ~Scrubber();
   Scrubber(const Scrubber&) = delete;
   Scrubber& operator=(const Scrubber&) = delete;
 
-  void start();
-  /// Not on the loop. Repeating it is harmless.
-  void stop();
   /// A round begins at once, or after the one that runs.
   void now();
   ScrubberStatus status() const;
 
  private:
   struct Impl;
-  std::shared_ptr<Impl> impl_;
+  std::unique_ptr<Impl> impl_;
 };
 
 }  // namespace kraken::blobs

@@ -6,7 +6,6 @@
 #include "src/base/clock.h"
 #include "src/base/metric_values.h"
 #include "src/base/metrics.h"
-#include "src/net/deadline.h"
 
 namespace kraken::console {
 
@@ -48,20 +47,22 @@ json lookup_p99(const std::vector<double>& sample) {
 
 }  // namespace
 
-net::Task<void> RateHistory::run() {
-  std::vector<double> before = read_counters();
-  for (;;) {
-    const MonotonicTime start = system_clock().monotonic();
-    KR_CO_CHECK(co_await net::sleep_for(kInterval));
-    const double seconds = std::chrono::duration<double>(system_clock().monotonic() - start).count();
-    const std::vector<double> after = read_counters();
-    std::vector<double> sample(after.size());
-    for (std::size_t i = 0; i < sample.size(); ++i) sample[i] = (after[i] - before[i]) / seconds;
-    before = after;
-    const std::scoped_lock lock(mutex_);
-    samples_.push_front(std::move(sample));
-    if (samples_.size() > kSamplesKept) samples_.pop_back();
-  }
+net::Worker RateHistory::watch() {
+  counters_ = read_counters();
+  counted_at_ = system_clock().monotonic();
+  return {.name = "console.rates", .step = [this] { return take_sample(); }, .every = kInterval};
+}
+
+net::Task<void> RateHistory::take_sample() {
+  const MonotonicTime now = system_clock().monotonic();
+  const double seconds = std::chrono::duration<double>(now - std::exchange(counted_at_, now)).count();
+  const std::vector<double> before = std::exchange(counters_, read_counters());
+  std::vector<double> sample(before.size());
+  for (std::size_t i = 0; i < sample.size(); ++i) sample[i] = (counters_[i] - before[i]) / seconds;
+  const std::scoped_lock lock(mutex_);
+  samples_.push_front(std::move(sample));
+  if (samples_.size() > kSamplesKept) samples_.pop_back();
+  co_return Result<>();
 }
 
 json RateHistory::samples() const {

@@ -6,18 +6,22 @@
 #include <nlohmann/json_fwd.hpp>
 #include <vector>
 
-#include "src/net/task.h"
+#include "src/net/workers.h"
 
 namespace kraken::console {
 
 class RateHistory {
  public:
-  /// Samples the process's metrics until cancelled.
-  net::Task<void> run();
+  /// A worker that samples the process's metrics.
+  net::Worker watch();
   /// {"samples": [[rate per second of each Column in rates.cc]]}, newest first.
   nlohmann::ordered_json samples() const;
 
  private:
+  net::Task<void> take_sample();
+
+  std::vector<double> counters_;  // at `counted_at_`; only the worker uses both
+  MonotonicTime counted_at_{};
   mutable std::mutex mutex_;
   std::deque<std::vector<double>> samples_;
 };

@@ -10,7 +10,7 @@
 #include "src/net/parallel.h"
 #include "src/node/blobs/upkeep/collector.h"
 #include "src/node/metadata/aliases.h"
-#include "src/node/metadata/client_ask.h"
+#include "src/node/metadata/pages.h"
 #include "src/node/migrations/migrations.h"
 #include "src/node/upkeep/free_plan.h"
 #include "src/node/upkeep/garbage_run.h"
@@ -41,17 +41,15 @@ net::Task<GcStatus> sums_of(metadata::Client* metadata, ShardId shard) {
   GcStatus sums;
   KR_CO_TRY(const bool is_migrated, co_await migrations::is_migrated(*metadata, shard));
   sums.shards_looked_through = is_migrated ? 1 : 0;
-  ListUnneeded query{.enlisted = true, .after = std::nullopt};
-  for (;;) {
-    KR_CO_TRY(const auto page, co_await metadata->list_unneeded(shard, query));
+  for (metadata::Pages pages(*metadata, shard, ListUnneeded(), metadata::Read::kLocal); pages.has_next();) {
+    KR_CO_TRY(const auto page, co_await pages.next());
     for (const auto& blob : page.blobs) {
       const Duration left = std::max((blob.task ? blob.task->due : page.now) - page.now, Duration::zero());
       const bool is_condemned = blob.state == BlobState::kCondemned;
       (is_condemned ? sums.condemned : sums.waiting).add({.blobs = 1, .bytes = blob.size, .next_s = seconds(left)});
     }
-    if (!page.last) co_return sums;
-    query.after = page.last;
   }
+  co_return sums;
 }
 
 net::Task<GcStatus> status(const CollectionDeps& deps) {
@@ -147,13 +145,13 @@ using RepositoryJob = std::function<net::Task<void>(jobs::Run&, Repository)>;
 /// The matching ones with pushed images.
 net::Task<void> each_repository(metadata::Client& client, RepositoryPattern pattern, RepositoryJob job, jobs::Run& run,
                                 ShardId shard) {
-  for (metadata::state::ListUsages query{""};;) {
-    KR_CO_TRY(const auto page, co_await ask(client, shard, query, metadata::Read::kLinearizable));
+  for (metadata::Pages pages(client, shard, metadata::state::ListUsages{""}, metadata::Read::kLinearizable);
+       pages.has_next();) {
+    KR_CO_TRY(const auto page, co_await pages.next());
     for (const auto& [repository, usage] : page.usages)
       if (pattern.matches(repository) && usage.bytes > 0) KR_CO_CHECK(co_await job(run, repository));
-    if (page.usages.size() < metadata::state::kPageMax) co_return Result<>();
-    query.after = page.usages.back().repository;
   }
+  co_return Result<>();
 }
 
 /// The first steps of `gc free`. An empty `untagged` leaves the untagged images alone.

@@ -8,6 +8,7 @@
 #include "src/api/messages/upkeep.h"
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"
+#include "src/node/metadata/pages.h"
 #include "src/node/upkeep/backend_repair.h"
 #include "src/node/work/routes.h"
 
@@ -46,9 +47,9 @@ bool is_for_later(metadata::state::TaskKind kind) {
 net::Task<OfShard> tasks_of(metadata::Client* metadata, metadata::ShardId shard, std::size_t limit) {
   OfShard found;
   std::size_t counted = 0;
-  metadata::state::ListTasks query{.runnable = false, .kind = std::nullopt, .after = std::nullopt, .limit = kPage};
-  for (;;) {
-    KR_CO_TRY(const auto page, co_await metadata->list_tasks(shard, query));
+  const metadata::state::ListTasks all{.runnable = false, .kind = std::nullopt, .after = std::nullopt, .limit = kPage};
+  for (metadata::Pages pages(*metadata, shard, all, metadata::Read::kLocal); pages.has_next() && !found.more;) {
+    KR_CO_TRY(const auto page, co_await pages.next());
     for (const Task& task : page.tasks) {
       ++found.kinds[std::string(metadata::state::name(task.row.kind))];
       if (is_for_later(task.row.kind) && task.key.due > page.now) continue;
@@ -57,9 +58,8 @@ net::Task<OfShard> tasks_of(metadata::Client* metadata, metadata::ShardId shard,
     keep_oldest(found.oldest, limit);
     counted += page.tasks.size();
     found.more = page.more && counted >= kCountedMax;
-    if (!page.more || page.tasks.empty() || found.more) co_return found;
-    query.after = page.tasks.back().key;
   }
+  co_return found;
 }
 
 PendingTask pending_task(const Shown& shown, const TaskDeps& deps) {

@@ -22,9 +22,10 @@ TEST(Evictor, ASlowSearchOfFewBlobsDoesNotDelayTheNextOne) {
     return space;
   };
   net::FilePool pool(1, 16);
+  net::Workers workers;
   Evictor evictor({.space = slow_space, .pinned = nothing_pinned}, cluster.metadata(), cluster.service(0),
-                  *cluster.node(0).store, pool, cluster.loops().at(0));
-  evictor.start();
+                  *cluster.node(0).store, pool, workers, cluster.loops().at(0));
+  workers.start();
   EXPECT_EQ(cluster.run(cluster.service(0).disk.make_room(space.total_bytes)).error().code, Code::kDiskFull);
   EXPECT_GT(searches, 1);
 }

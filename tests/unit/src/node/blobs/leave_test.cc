@@ -217,11 +217,11 @@ class ScrubberTest : public ::testing::Test {
     options.retry = std::chrono::milliseconds(20);
     options.records_per_second = 1'000'000;
     scrubber_ = std::make_unique<Scrubber>(options, cluster_.metadata(), cluster_.service(node), *cluster_.node(node).store, pool_,
-                                           cluster_.loops().at(0));
-    scrubber_->start();
+                                           workers_, cluster_.loops().at(0));
+    workers_.start();
   }
   void TearDown() override {
-    if (scrubber_) scrubber_->stop();
+    workers_.stop();
   }
   bool round(std::uint64_t number) {
     return Cluster::eventually([&] { return scrubber_->status().rounds >= number; });
@@ -230,6 +230,7 @@ class ScrubberTest : public ::testing::Test {
   Cluster cluster_{3, 2};
   ScrubberOptions options_;
   net::FilePool pool_{1, 64};
+  net::Workers workers_;
   std::unique_ptr<Scrubber> scrubber_;
 };
 

@@ -6,7 +6,6 @@
 #include <mutex>
 
 #include "src/net/loop.h"
-#include "src/net/scope.h"
 #include "src/node/metadata/settings_follower.h"
 #include "tests/unit/src/node/metadata/meddling_port.h"
 
@@ -17,7 +16,8 @@ using testing::ElementsAre;
 
 class ClusterSettings : public testing::Test, protected state::Observer {
  protected:
-  ~ClusterSettings() override { scope_.stop_and_wait(); }
+  ClusterSettings() { workers_.start(); }
+  ~ClusterSettings() override { workers_.stop(); }
 
   template <class T>
   Result<T> wait(net::Task<T> task) {
@@ -42,7 +42,7 @@ class ClusterSettings : public testing::Test, protected state::Observer {
   /// Returns after the listener's first call.
   void follow_policy() {
     const std::uint64_t seen = called_.version();
-    scope_.spawn("follow", follower_.follow(settings_, kPolicyPrefix, listener()));
+    scope_.add(follower_.follow(settings_, kPolicyPrefix, listener()));
     ASSERT_TRUE(wait(called_.wait(seen, std::chrono::seconds(10))));
   }
 
@@ -67,7 +67,8 @@ class ClusterSettings : public testing::Test, protected state::Observer {
   std::vector<std::string> heard_;
   net::Event called_;
   net::Loop loop_;
-  net::Scope scope_{loop_.executor()};
+  net::Workers workers_;
+  net::WorkerScope scope_{workers_, loop_.executor()};
 };
 
 TEST_F(ClusterSettings, GetDoesNotTakeALongerName) {
@@ -144,8 +145,8 @@ TEST_F(ClusterSettings, AFollowerStartsFromTheStoreAndReadsAllAfterASnapshot) {
 TEST_F(ClusterSettings, AFailedReadIsNotAnEmptyOne) {
   ASSERT_TRUE(wait(settings_.put(quota_, 1)));
   port_.fake.set_down(true);
-  scope_.spawn("follow", follower_.follow(settings_, kPolicyPrefix, listener()));
-  // The loop runs this after the follower's first read.
+  scope_.add(follower_.follow(settings_, kPolicyPrefix, listener()));
+  while (workers_.status().at(0).failures == 0) ASSERT_TRUE(wait(net::yield()));
   EXPECT_EQ(wait(follower_.catch_up(settings_, quota_)).error().code, Code::kUnavailable);
   port_.fake.set_down(false);
   EXPECT_THAT(heard(), ElementsAre("policy/quota/a=1"));

@@ -88,15 +88,16 @@ TEST_F(PullEventsTest, EachEndpointHearsWhatItWants) {
   some.repositories = {"team/**"};
   some.ignored_media_types = {"index"};
   const Endpoints endpoints({none, ignores, some, endpoint("all")});
-  PullEvents events({.address = "http://10.0.0.1:15000", .interval = 20ms}, endpoints, http_.client(),
+  net::Workers workers;
+  PullEvents events({.address = "http://10.0.0.1:15000", .interval = 20ms}, endpoints, http_.client(), workers,
                     http_.loops().at(0));
-  events.start();
+  workers.start();
   events.add(pull("other", "v1"));
   events.add(pull("team/app", "v1", "index"));
   events.add(pull("team/app", "v1"));
   events.add(pull("team/app", ""));
   ASSERT_TRUE(comes_true([&] { return told("all").size() == 4 && told("some").size() == 2; }));
-  events.stop();
+  workers.stop();
   EXPECT_TRUE(told("none").empty());
   EXPECT_TRUE(told("ignores").empty());
   const nlohmann::json event = told("some").at(0);
@@ -119,11 +120,12 @@ TEST_F(PullEventsTest, OneThatHangsDelaysNoPullAndHearsOfAsManyAsFit) {
   auto hangs = endpoint("hangs");
   hangs.timeout = 1s;
   const Endpoints endpoints({hangs});
+  net::Workers workers;
   PullEvents events(
       {.address = "http://10.0.0.1:15000", .interval = 5ms, .retry = 5ms, .together_max = 40, .waiting_max = 100},
-      endpoints, http_.client(), http_.loops().at(0));
+      endpoints, http_.client(), workers, http_.loops().at(0));
   hangs_ = true;
-  events.start();
+  workers.start();
   events.add(pull("app", "v0"));
   ASSERT_TRUE(comes_true([] { return count("hangs", "again") > 0; }));
   const auto began = std::chrono::steady_clock::now();
@@ -132,7 +134,7 @@ TEST_F(PullEventsTest, OneThatHangsDelaysNoPullAndHearsOfAsManyAsFit) {
   EXPECT_EQ(count("hangs", "dropped"), 900);
   hangs_ = false;
   ASSERT_TRUE(comes_true([] { return count("hangs", "told") == 100; }));
-  events.stop();
+  workers.stop();
   for (std::size_t i = 0; i < 100; ++i) EXPECT_EQ(told("hangs").at(i)["target"]["tag"], "v" + std::to_string(i));
   EXPECT_EQ(together_, 40U);
 }

@@ -13,7 +13,8 @@ using std::chrono::minutes;
 /// One node's tracker on a metadata that may be shared with another's.
 struct TrackerNode {
   explicit TrackerNode(metadata::Client& metadata, net::Executor executor, const Clock& clock)
-      : index(index_options(metadata.shards()), clock), feed(index), batcher({}, index, feed, metadata, executor) {}
+      : index(index_options(metadata.shards()), clock), feed(index), batcher({}, index, feed, metadata, workers, executor) {}
+  net::Workers workers;
   PeerIndex index;
   PeerFeed feed;
   Batcher batcher;

@@ -21,10 +21,10 @@ class ExecutorTest : public ::testing::Test {
     options.probe_interval = std::chrono::milliseconds(20);
     options.backoff_min = std::chrono::milliseconds(10);
     options.backoff_max = std::chrono::milliseconds(100);
-    executor_ = std::make_unique<Executor>(options, cluster_.metadata(), cluster_.service(0), cluster_.loops().at(0));
-    executor_->start();
+    executor_ = std::make_unique<Executor>(options, cluster_.metadata(), cluster_.service(0), leadership_, workers_, cluster_.loops().at(0));
+    workers_.start();
   }
-  void TearDown() override { executor_->stop(); }
+  void TearDown() override { workers_.stop(); }
 
   /// Without the one that each push leaves, to look a day later whether anything needs the blob.
   std::size_t tasks(const Digest& digest) {
@@ -33,6 +33,8 @@ class ExecutorTest : public ::testing::Test {
   }
   ShardId shard(const Digest& digest) { return cluster_.port().shards().of(digest); }
 
+  net::Workers workers_;
+  jobs::Leadership leadership_;
   Cluster cluster_{3};
   std::unique_ptr<Executor> executor_;
 };
@@ -43,7 +45,7 @@ TEST_F(ExecutorTest, AnOwnerThatWasDownGetsItsCopyWhenItReturns) {
   cluster_.set_down(2, true);
   ASSERT_TRUE(cluster_.push(0, content));
   ASSERT_EQ(tasks(digest), 1U);
-  executor_->leadership(shard(digest), true);
+  leadership_.set(shard(digest), true);
   const std::uint64_t before = cluster_.port().proposals();
   const std::uint64_t reads = cluster_.port().queries();
   ASSERT_TRUE(Cluster::eventually([&] { return cluster_.port().queries() > reads + 20; }));
@@ -57,7 +59,7 @@ TEST_F(ExecutorTest, AnOwnerThatWasDownGetsItsCopyWhenItReturns) {
 TEST_F(ExecutorTest, ALedShardIsReadAtOnceWhenItIsWoken) {
   const std::string content = pattern(1000);
   const Digest digest = Digest::of(content);
-  executor_->leadership(shard(digest), true);
+  leadership_.set(shard(digest), true);
   cluster_.set_down(1, true);
   ASSERT_TRUE(cluster_.push(0, content));
   cluster_.set_down(1, false);
@@ -68,7 +70,9 @@ TEST_F(ExecutorTest, ALedShardIsReadAtOnceWhenItIsWoken) {
 TEST_F(ExecutorTest, WhoeverEndsMakesRoomForTheNextAtOnceThoughItRunsAgainLater) {
   Options options;
   options.look_interval = std::chrono::hours(1);
-  Executor executor(options, cluster_.metadata(), cluster_.service(0), cluster_.loops().at(0));
+  net::Workers workers;
+  jobs::Leadership leadership;
+  Executor executor(options, cluster_.metadata(), cluster_.service(0), leadership, workers, cluster_.loops().at(0));
   std::atomic<int> ran = 0;
   const auto run = [&ran](Due) -> net::Task<std::optional<Duration>> {
     ++ran;
@@ -82,16 +86,18 @@ TEST_F(ExecutorTest, WhoeverEndsMakesRoomForTheNextAtOnceThoughItRunsAgainLater)
     const auto added = cluster_.run(cluster_.metadata().add_task(shard(task.digest), task));
     ASSERT_TRUE(added) << added.error().to_string();
   }
-  executor.start();
-  executor.leadership(shard(task.digest), true);
+  workers.start();
+  leadership.set(shard(task.digest), true);
   EXPECT_TRUE(Cluster::eventually([&] { return ran == 5; }));
-  executor.stop();
+  workers.stop();
 }
 
 TEST_F(ExecutorTest, WhoeverEndsMakesRoomForTasksOfOtherShardsToo) {
   Options options;
   options.look_interval = std::chrono::hours(1);
-  Executor executor(options, cluster_.metadata(), cluster_.service(0), cluster_.loops().at(0));
+  net::Workers workers;
+  jobs::Leadership leadership;
+  Executor executor(options, cluster_.metadata(), cluster_.service(0), leadership, workers, cluster_.loops().at(0));
   std::atomic<int> ended = 0;
   const auto run = [&](Due due) -> net::Task<std::optional<Duration>> {
     KR_CO_CHECK(co_await cluster_.metadata().finish_task(due.shard, due.task.key, due.task.row.revision));
@@ -110,22 +116,22 @@ TEST_F(ExecutorTest, WhoeverEndsMakesRoomForTasksOfOtherShardsToo) {
     ASSERT_TRUE(added) << added.error().to_string();
   }
   ASSERT_GT(shards.size(), 1U);
-  executor.start();
-  for (const ShardId led : shards) executor.leadership(led, true);
+  workers.start();
+  for (const ShardId led : shards) leadership.set(led, true);
   EXPECT_TRUE(Cluster::eventually([&] { return ended == kTasks; })) << ended;
-  executor.stop();
+  workers.stop();
 }
 
 TEST_F(ExecutorTest, ShardsOfOtherLeadersAreLeftAlone) {
   const std::string content = pattern(1000);
   const Digest digest = Digest::of(content);
-  executor_->leadership(shard(digest), true);
-  executor_->leadership(shard(digest), false);
+  leadership_.set(shard(digest), true);
+  leadership_.set(shard(digest), false);
   cluster_.set_down(1, true);
   ASSERT_TRUE(cluster_.push(0, content));
   cluster_.set_down(1, false);
   executor_->wake(shard(digest));
-  executor_->stop();  // whatever it began has ended
+  workers_.stop();  // whatever it began has ended
   EXPECT_EQ(tasks(digest), 1U);
 }
 
@@ -144,16 +150,18 @@ TEST_F(ExecutorTest, ABacklogEndsThoughSomeOfItsEntriesFailAndHoldsUpNoOtherTask
     if (!has_run || ++entries % 100 == 0) return fail(Code::kUnavailable, "no quorum");
     return {};
   });
-  Executor executor({.look_interval = std::chrono::hours(1), .backoff_min = std::chrono::milliseconds(10)}, cluster_.metadata(), cluster_.service(0),
+  net::Workers workers;
+  jobs::Leadership leadership;
+  Executor executor({.look_interval = std::chrono::hours(1), .backoff_min = std::chrono::milliseconds(10)}, cluster_.metadata(), cluster_.service(0), leadership, workers,
                     cluster_.loops().at(0));
   executor.add(task.kind, 1, [&](Due) -> net::Task<std::optional<Duration>> {
     has_run = true;
     co_return std::chrono::hours(1);
   });
-  executor.start();
-  executor.leadership(led, true);
+  workers.start();
+  leadership.set(led, true);
   EXPECT_TRUE(Cluster::eventually([&] { return cluster_.run(cluster_.metadata().list_tasks(led, {})).value().tasks.size() == 1; }));
-  executor.stop();
+  workers.stop();
 }
 
 TEST(Looks, AreOfAllShardsAtTheSameMoments) {
@@ -174,7 +182,7 @@ TEST_F(ExecutorTest, AFailedRunIsRepeated) {
     return {};
   });
   cluster_.set_down(2, false);
-  executor_->leadership(shard(digest), true);
+  leadership_.set(shard(digest), true);
   EXPECT_TRUE(Cluster::eventually([&] { return tasks(digest) == 0; }));
   EXPECT_TRUE(cluster_.holds(2, digest));
   EXPECT_GE(refused, 3);
@@ -189,7 +197,7 @@ TEST_F(ExecutorTest, AReferenceWhosePushNeverEndedIsRemovedAfterItsHour) {
   const auto added = cluster_.run(cluster_.metadata().propose(command));
   ASSERT_TRUE(added && added->done());
   ASSERT_EQ(tasks(digest), 1U);
-  executor_->leadership(shard(digest), true);
+  leadership_.set(shard(digest), true);
   EXPECT_EQ(tasks(digest), 1U);
   cluster_.port().advance(std::chrono::hours(2));
   EXPECT_TRUE(Cluster::eventually([&] { return tasks(digest) == 0; }));
@@ -207,7 +215,7 @@ TEST_F(ExecutorTest, TimeIsMovedForATaskWhoseShardNobodyWritesTo) {
   task.digest = digest;
   // Later than several looks, each of which finds the time where it was.
   ASSERT_TRUE(cluster_.run(cluster_.metadata().add_task(shard(digest), task, std::chrono::milliseconds(400))));
-  executor_->leadership(shard(digest), true);
+  leadership_.set(shard(digest), true);
   EXPECT_TRUE(Cluster::eventually([&] { return ticks > 0; }));
 }
 
@@ -219,7 +227,7 @@ TEST_F(ExecutorTest, ADeletedBlobGoesWithItsFilesWhenNobodyCanStillCountOnIt) {
   ASSERT_TRUE(cluster_.run(cluster_.metadata().delete_blob_in(repository, digest)));
   EXPECT_EQ(cluster_.run(cluster_.node(1).content->stat(content::Permit::for_preheat(repository), digest)).error().code, Code::kNotFound);
   EXPECT_TRUE(cluster_.run(cluster_.service(1).stored.record(digest, std::nullopt)));
-  executor_->leadership(shard(digest), true);
+  leadership_.set(shard(digest), true);
   cluster_.port().advance(metadata::state::kMarkTime);
   EXPECT_TRUE(Cluster::eventually([&] { return cluster_.record(digest).row->state == metadata::BlobState::kCondemned; }));
   EXPECT_TRUE(cluster_.holds(1, digest));

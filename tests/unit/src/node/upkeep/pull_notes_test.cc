@@ -29,13 +29,14 @@ class PullNotesTest : public ::testing::Test {
     return condition();
   }
 
+  net::Workers workers_;
   net::Loop loop_;
   metadata::test::FakePort port_;
   metadata::Client client_{port_, port_.shards(), port_.blocks};
 };
 
 TEST_F(PullNotesTest, AHundredThousandTagsInUseAreAHundredOddEntries) {
-  PullNotes notes({}, client_, loop_);
+  PullNotes notes({}, client_, workers_, loop_);
   for (int again = 0; again < 2; ++again) {
     for (int i = 0; i < 100'000; ++i) pull(notes, "team/app-" + std::to_string(i / 100), "v" + std::to_string(i % 100));
     ASSERT_TRUE(write(notes));
@@ -49,7 +50,7 @@ TEST_F(PullNotesTest, WhatDoesNotFitIsCountedAndWrittenWithALaterPull) {
   auto& written = metrics::counter("kraken_pull_notes_total", "", {{"result", "written"}});
   const double dropped_before = dropped.value();
   const double written_before = written.value();
-  PullNotes notes({.waiting_max = 2}, client_, loop_);
+  PullNotes notes({.waiting_max = 2}, client_, workers_, loop_);
   for (const char* tag : {"v1", "v2", "v1", "v3"}) pull(notes, "app", tag);
   EXPECT_EQ(dropped.value() - dropped_before, 1);
   ASSERT_TRUE(write(notes));
@@ -60,7 +61,7 @@ TEST_F(PullNotesTest, WhatDoesNotFitIsCountedAndWrittenWithALaterPull) {
 }
 
 TEST_F(PullNotesTest, WhatAShardDoesNotTakeWaitsAndHoldsUpNoOther) {
-  PullNotes notes({}, client_, loop_);
+  PullNotes notes({}, client_, workers_, loop_);
   for (int i = 0; i < 50; ++i) pull(notes, "app-" + std::to_string(i), "v1");
   std::optional<ShardId> broken;
   std::set<ShardId> took;
@@ -81,8 +82,8 @@ TEST_F(PullNotesTest, WhatAShardDoesNotTakeWaitsAndHoldsUpNoOther) {
 }
 
 TEST_F(PullNotesTest, ATagIsWrittenAgainTheNextDay) {
-  PullNotes notes({.look_interval = 5ms, .write_interval = 5ms, .day = 300ms}, client_, loop_);
-  notes.start();
+  PullNotes notes({.look_interval = 5ms, .write_interval = 5ms, .day = 300ms}, client_, workers_, loop_);
+  workers_.start();
   pull(notes, "app", "v1");
   ASSERT_TRUE(comes_true([&] { return port_.proposals() >= 3; })) << "since when, with shard 0's time, and the tag";
   const auto before = port_.proposals();
@@ -90,16 +91,16 @@ TEST_F(PullNotesTest, ATagIsWrittenAgainTheNextDay) {
     pull(notes, "app", "v1");
     return port_.proposals() > before;
   }));
-  notes.stop();
+  workers_.stop();
 }
 
 TEST_F(PullNotesTest, AStopWritesWhatWaits) {
-  PullNotes notes({.look_interval = 1h}, client_, loop_);
-  notes.start();
+  PullNotes notes({.look_interval = 1h}, client_, workers_, loop_);
+  workers_.start();
   pull(notes, "app", "v1");
-  notes.stop();
+  workers_.stop();
   EXPECT_EQ(port_.proposals(), 1U);
-  notes.stop();
+  workers_.stop();
   EXPECT_EQ(port_.proposals(), 1U);
 }
 

@@ -20,10 +20,10 @@ class PurgeTest : public ::testing::Test {
     config.backends.front().purges = true;
     backends_ = backend::Backends::make(config, cluster_.http(), store_.pool());
     purge_.add_to(executor_);
-    executor_.start();
-    executor_.leadership(metadata_.shards().of(digest_), true);
+    workers_.start();
+    leadership_.set(metadata_.shards().of(digest_), true);
   }
-  void TearDown() override { executor_.stop(); }
+  void TearDown() override { workers_.stop(); }
 
   void put(const std::string& name, const std::string& value) {
     const backend::Place& place = *backends_.named(kName);
@@ -70,12 +70,16 @@ class PurgeTest : public ::testing::Test {
   const Digest digest_ = Digest::of(content_);
   backend::test::TestFsServer store_;
   backend::Backends backends_;
+  net::Workers workers_;
+  jobs::Leadership leadership_;
   Cluster cluster_{3, 3, {}, 256 * 1024, {}, blob_options()};
   metadata::Client metadata_{cluster_.port(), cluster_.port().shards(), cluster_.port().blocks, client_options()};
   Purge purge_{kLate, metadata_, &backends_};
   Executor executor_{{.look_interval = std::chrono::milliseconds(20), .collects = false},
                      metadata_,
                      cluster_.service(0),
+                     leadership_,
+                     workers_,
                      cluster_.loops().at(0)};
 };
 

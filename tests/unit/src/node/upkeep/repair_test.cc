@@ -27,15 +27,14 @@ class RepairTest : public ::testing::Test {
     options_.interval = std::chrono::hours(1);
     options_.page = 3;  // several pages
   }
-  void TearDown() override {
-    if (repair_) repair_->stop();
-  }
+  void TearDown() override { repair_ = nullptr; }
   /// On node 0, which leads every shard.
   void start() {
-    repair_ = std::make_unique<Repair>(options_, cluster_.metadata(), cluster_.service(0), cluster_.loops().at(0),
+    repair_ = std::make_unique<Repair>(options_, cluster_.metadata(), cluster_.service(0), leadership_, workers_, cluster_.loops().at(0),
                                        [this](ShardId shard, std::uint64_t epoch) { return note(this, shard, epoch); });
-    repair_->start();
-    for (std::uint32_t i = 0; i < cluster_.port().shards().count(); ++i) repair_->leadership(cluster_.port().shards().at(i), true);
+    workers_.start();
+    for (std::uint32_t i = 0; i < cluster_.port().shards().count(); ++i) leadership_.set(cluster_.port().shards().at(i), true);
+    ASSERT_TRUE(Cluster::eventually([&] { return progress(0).led.size() == cluster_.port().shards().count(); }));
   }
   static net::Task<void> note(RepairTest* test, ShardId shard, std::uint64_t epoch) {
     const std::scoped_lock lock(test->mutex_);
@@ -100,6 +99,8 @@ class RepairTest : public ::testing::Test {
     return Cluster::eventually([&] { return progress(request, label).pending.empty(); });
   }
 
+  net::Workers workers_;
+  jobs::Leadership leadership_;
   Cluster cluster_;
   RepairOptions options_;
   std::unique_ptr<Repair> repair_;
@@ -210,8 +211,8 @@ TEST_F(RepairTest, ANewStoreThatARecordNamesBeforeAnyProbeMetItIsFilledAgain) {
   }
   ASSERT_TRUE(fresh);
   const ShardId shard = cluster_.port().shards().of(*fresh);
-  repair_->leadership(shard, false);
-  repair_->leadership(shard, true);
+  leadership_.set(shard, false);
+  leadership_.set(shard, true);
   EXPECT_TRUE(Cluster::eventually([&] { return std::ranges::all_of(digests, [&](const Digest& digest) { return as_the_ring_wants(digest); }); }));
   EXPECT_TRUE(as_the_ring_wants(*fresh));
 }
@@ -232,7 +233,7 @@ TEST_F(RepairTest, TheLastHolderOfABlobIsMarkedAndStaysNamed) {
   ASSERT_TRUE(Cluster::eventually([&] { return repair_->status().without_copy == 1; }));
   EXPECT_FALSE(reported(digest, 0));
 
-  repair_->leadership(cluster_.port().shards().of(digest), false);
+  leadership_.set(cluster_.port().shards().of(digest), false);
   ASSERT_TRUE(Cluster::eventually([&] { return repair_->status().without_copy == 0; }));
   EXPECT_EQ(repair_->status().lost, std::vector{digest.str()}) << "the next leader may not have scanned yet";
 }
@@ -242,7 +243,7 @@ TEST_F(RepairTest, NothingLetsGoAndNothingIsReportedWhileAnOwnerIsSilent) {
   const auto digests = push(30);
   start();
   ASSERT_TRUE(settled(1));
-  repair_->stop();
+  repair_ = nullptr;
   cluster_.set_down(3, true);
   adopt(4, 2);
   start();
@@ -357,9 +358,8 @@ TEST_F(RepairTest, APreviewSaysWhatThereIsToDoAndDoesNothing) {
   const auto digests = push(20);
   start();
   ASSERT_TRUE(settled(1));
-  repair_->stop();  // so that only the preview walks
+  repair_ = nullptr;  // so that only the preview walks
   adopt(4, 2);
-  repair_ = nullptr;
   options_.settle = std::chrono::hours(1);
   start();
   ASSERT_TRUE(Cluster::eventually([&] { return repair_->status().shards_led > 0 && !progress(0).led.empty(); }));
@@ -399,10 +399,10 @@ TEST_F(RepairTest, AShardOfAnotherLeaderIsLeftAlone) {
   adopt(3, 1);
   const auto digests = push(20);
   adopt(4, 2);
-  repair_ = std::make_unique<Repair>(options_, cluster_.metadata(), cluster_.service(0), cluster_.loops().at(0), nullptr);
-  repair_->start();
+  repair_ = std::make_unique<Repair>(options_, cluster_.metadata(), cluster_.service(0), leadership_, workers_, cluster_.loops().at(0), nullptr);
+  workers_.start();
   const ShardId mine = cluster_.port().shards().of(digests[0]);
-  repair_->leadership(mine, true);
+  leadership_.set(mine, true);
   ASSERT_TRUE(Cluster::eventually([&] { return repair_->status().shards_satisfied == 1; }));
   for (const Digest& digest : digests) {
     if (cluster_.port().shards().of(digest) == mine) {

@@ -61,7 +61,8 @@ class RetentionTest : public ::testing::Test {
   }
 
   void pull(std::string_view in, std::string_view tag) {
-    PullNotes notes({}, client_, loop_);
+    net::Workers workers;
+    PullNotes notes({}, client_, workers, loop_);
     notes.add(repository(in), TagName::parse(tag).value());
     ASSERT_TRUE(run(notes.write()));
   }
@@ -257,7 +258,8 @@ TEST_F(RetentionTest, APullByDigestCountsForTheTagsThatReachIt) {
   push("ci", "a", {"amd64"});
   push("ci", "index", {"v1"}, {digest("a")});
   push("ci", "b", {"unused"});
-  PullNotes notes({}, client_, loop_);
+  net::Workers workers;
+  PullNotes notes({}, client_, workers, loop_);
   notes.add(repository("ci"), digest("a"));
   ASSERT_TRUE(run(notes.write()));
   EXPECT_THAT(

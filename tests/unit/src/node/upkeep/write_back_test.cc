@@ -24,12 +24,13 @@ class WriteBackTest : public ::testing::Test {
     options.probe_interval = 20ms;
     options.backoff_min = 10ms;
     options.backoff_max = 100ms;
-    executor_ = std::make_unique<Executor>(options, metadata_, cluster_.service(0), cluster_.loops().at(0));
+    executor_ = std::make_unique<Executor>(options, metadata_, cluster_.service(0), leadership_, workers_,
+                                           cluster_.loops().at(0));
     write_back_.add_to(*executor_);
-    executor_->start();
-    executor_->leadership(shard(), true);
+    workers_.start();
+    leadership_.set(shard(), true);
   }
-  void TearDown() override { executor_->stop(); }
+  void TearDown() override { workers_.stop(); }
 
   metadata::ShardId shard() const { return metadata_.shards().of(app_); }
   /// Of write-back: a blob's own, which its digest may lead into this shard, end much later.
@@ -94,6 +95,8 @@ class WriteBackTest : public ::testing::Test {
   const TagName v1_ = TagName::parse("v1").value();
   backend::test::TestFsServer store_;
   backend::Backends backends_;  // filled below: its connections are on the cluster's loops
+  net::Workers workers_;
+  jobs::Leadership leadership_;
   Cluster cluster_{3, 3, {}, 256 * 1024, {}, options(backends_)};
   const backend::Layout& layout_ = fill(backends_, store_, cluster_);
   metadata::Client metadata_{cluster_.port(), cluster_.port().shards(), cluster_.port().blocks, client_options()};

@@ -16,8 +16,10 @@ using metadata::ShardId;
 
 struct JobNode {
   JobNode(const char* label, metadata::Client& client, net::Loop& loop, const Clock& clock)
-      : runner(label, client, loop.executor(), clock), scheduler(runner, client, clock) {}
-  ~JobNode() { runner.stop(); }
+      : runner(label, client, workers, loop.executor(), clock), scheduler(runner, client, leadership, workers, clock) {}
+  ~JobNode() { workers.stop(); }
+  net::Workers workers;
+  Leadership leadership;
   Runner runner;
   Scheduler scheduler;
 };
@@ -47,7 +49,7 @@ class JobsTest : public ::testing::Test {
                          .settings = settings,
                          .why_paused = [this] { return paused_; },
                          .job = std::bind_front(&JobsTest::sweep, this)});
-    for (std::uint32_t i = 0; i < 2; ++i) node->scheduler.leadership(client_.shards().at(i), true);
+    for (std::uint32_t i = 0; i < 2; ++i) node->leadership.set(client_.shards().at(i), true);
     return node;
   }
 
@@ -106,7 +108,7 @@ TEST_F(JobsTest, ChangedSettingsWaitForTheFirstDelayAgain) {
 
 TEST_F(JobsTest, ANewLeaderRunsOnlyWhatIsLeft) {
   const auto first = boot("a"), second = boot("b");
-  first->scheduler.leadership(ShardId(2), false);
+  first->leadership.set(ShardId(2), false);
   EXPECT_EQ(sweeps_after(0h, *second), 0);
   EXPECT_EQ(sweeps_after(24h, *first), 1);
   EXPECT_EQ(sweeps_after(1min, *second), 1);
