@@ -10,6 +10,7 @@
 
 #include "src/base/last_hour.h"
 #include "src/base/outcomes.h"
+#include "src/base/problem_kinds.h"
 
 namespace kraken::admin {
 
@@ -17,7 +18,7 @@ using Strings = std::vector<std::string>;
 
 /// Code and subject identify a problem over time and across the nodes that report it.
 struct Problem {
-  std::string code{};
+  std::string code{};     // a string, because a newer node may send one that ProblemCode lacks
   std::string node{};     // where to act; empty: anywhere
   std::string subject{};  // the node, backend, shard or other thing that is affected
   std::string text{};
@@ -27,8 +28,17 @@ struct Problem {
   void fields(this auto& s, auto each) {
     KR_REQUIRED(code, severity, text) KR_SPARSE(node) KR_ADDED(subject, since, next)
   }
+  static Problem of(ProblemCode kind, std::string at_node, std::string about, std::string message) {
+    return {std::string(problem_kind(kind).code), std::move(at_node), std::move(about), std::move(message)};
+  }
+  bool is(ProblemCode kind) const { return code == problem_kind(kind).code; }
 };
 using Problems = std::vector<Problem>;
+
+/// The text for a terminal, preceded by the node.
+std::string problem_text(const Problem& problem);
+/// The command for a terminal, followed by the place to run it.
+std::string problem_next(const Problem& problem);
 
 struct DiskStatus {
   std::string path{}, error{};
@@ -256,7 +266,7 @@ struct Counters {
   }
 };
 
-/// GET /status?scope=node. Condition (status.h) describes the texts.
+/// GET /status?scope=node. The texts `certificate` to `foreign_backends` repeat entries of `problems`.
 struct NodeStatus {
   std::string label{}, host{}, error{};
   double weight = 0, uptime_s = 0;
@@ -359,7 +369,7 @@ struct ClusterStatus {
   RingStatus newest_ring() const;
   /// See RingStatus::pending_change.
   std::string pending_ring_change() const;
-  bool has_problem(std::string_view code) const;
+  bool has_problem(ProblemCode code) const;
   /// All but the system shard. `repair.shards_led` misses a shard that is between two leaders.
   std::uint64_t shards_to_repair() const;
 };
