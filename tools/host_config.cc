@@ -1,80 +1,6 @@
 #include "tools/host_config.h"
 
-#include <fmt/ranges.h>
-#include <unistd.h>
-
-#include <variant>
-#include <vector>
-
-#include "config/exposure.h"
-#include "src/agent/access/local_users.h"
-#include "src/base/secret.h"
-#include "src/node/access/audit.h"
-#include "src/node/access/gate.h"
-#include "storage/backend/s3/s3_bucket.h"
-
 namespace kraken::tools {
-namespace {
-
-void add_with_sides(const config::Backend& entry, std::vector<const config::Backend*>& entries) {
-  entries.push_back(&entry);
-  if (const auto* const shadow = std::get_if<config::ShadowBackend>(&entry.settings))
-    for (const config::Backend& side : shadow->sides) add_with_sides(side, entries);
-}
-
-std::vector<const config::Backend*> backend_entries_of(const config::NodeConfig& node) {
-  std::vector<const config::Backend*> entries;
-  for (const auto* list : {&node.backends, &node.origin.backends, &node.build_index.backends})
-    for (const config::Backend& entry : *list) add_with_sides(entry, entries);
-  if (node.backup.to.backend) add_with_sides(*node.backup.to.backend, entries);
-  return entries;
-}
-
-/// What no environment can put right.
-Result<> check_bucket_of(const config::Backend& entry) {
-  const auto* const written = std::get_if<config::S3Backend>(&entry.settings);
-  if (written == nullptr) return {};
-  config::S3Backend settings = *written;
-  if (settings.region.empty()) settings.region = "us-east-1";  // the service may have AWS_REGION
-  KR_CHECK(backend::S3Bucket::of(settings));
-  return {};
-}
-
-struct SecretFile {
-  std::string_view key;
-  std::string path;
-};
-
-std::vector<SecretFile> secret_files_of(const config::NodeConfig& node) {
-  std::vector<SecretFile> files;
-  const auto add = [&files](const auto& settings) {
-    if constexpr (requires { settings.password_file; }) files.push_back({"password_file", settings.password_file});
-    if constexpr (requires { settings.token_file; }) files.push_back({"token_file", settings.token_file});
-    if constexpr (requires { settings.delegation_token; })
-      files.push_back({"delegation_token", settings.delegation_token});
-  };
-  for (const config::Backend* entry : backend_entries_of(node)) std::visit(add, entry->settings);
-  for (const auto* list : {&node.remotes, &node.build_index.remotes})
-    for (const config::Remote& remote : *list) files.push_back({"password_file", remote.server.password_file});
-  for (const config::Issuer& issuer : node.access.issuers) files.push_back({"token_file", issuer.token_file});
-  return files;
-}
-
-Result<> check_audit_log(const config::NodeConfig& node) {
-  const std::filesystem::path file = node.access.audit.file;
-  const std::string directory = file.parent_path() / "";
-  const auto is_below = [&](const std::string& data) { return (data + "/").starts_with(directory); };
-  std::error_code ec;
-  const bool is_created_at_start = !directory.empty() && !std::filesystem::exists(directory, ec) &&
-                                   (is_below(node.metadata.path) || is_below(node.blobs.path));
-  if (is_created_at_start) return {};
-  const auto writable = access::check_audit_file(file);
-  // A full disk is no fault of the settings, and the node has to run to free space. `kraken status` reports it.
-  if (!writable && writable.error().code == Code::kDiskFull && !std::filesystem::is_character_file(file, ec)) return {};
-  return writable;
-}
-
-}  // namespace
 
 config::LoadOptions service_options(std::filesystem::path file) {
   config::LoadOptions options;
@@ -92,31 +18,6 @@ Result<config::Loaded<config::AgentConfig>> load_enrolled_agent(const config::Lo
   config::LoadOptions enrolled = options;
   enrolled.overrides.emplace_back("tls.dir", kJoinedFolder);
   return config::load_agent(enrolled);
-}
-
-Result<> check_node_files(const config::NodeConfig& config) {
-  std::vector<std::string> errors;
-  const auto note = [&errors](std::string_view key, const auto& checked) {
-    if (!checked) errors.push_back(key.empty() ? checked.error().detail : checked.error().within(key).detail);
-  };
-  note("", config::check_token(config));
-  note("", access::check_files(config.access));
-  note("access.audit.file", check_audit_log(config));
-  if (!config.tls.is_generated) note("tls", check_tls_files(config.tls, "node"));
-  for (const config::Backend* entry : backend_entries_of(config)) note(entry->name, check_bucket_of(*entry));
-  for (const SecretFile& file : secret_files_of(config))
-    if (::access(file.path.c_str(), R_OK) == 0) note(file.key, read_secret(file.path));
-  if (errors.empty()) return {};
-  return fail(Code::kInvalidArgument, "{}", fmt::join(errors, "\n"));
-}
-
-Result<> check_agent_files(const config::AgentConfig& config) {
-  KR_CHECK(agent::LocalUsers::find(config.agent.local_users));
-  std::error_code ec;
-  if (config.tls.server.cert.path.empty() && !std::filesystem::exists(config.tls.dir + "/agent.crt", ec)) return {};
-  const auto files = check_tls_files(config.tls, "agent");
-  if (!files) return std::unexpected(files.error().within("tls"));
-  return {};
 }
 
 }  // namespace kraken::tools

@@ -4,6 +4,7 @@
 
 #include "config/host.h"
 #include "http/router.h"
+#include "src/api/package.h"
 #include "src/api/registry.h"
 #include "src/base/hex.h"
 #include "src/base/shell_quote.h"
@@ -49,7 +50,7 @@ net::Task<void> send_script(http::Exchange& exchange, Result<Installer> installe
 
 net::Task<void> send_package(http::Exchange& exchange, const content::Store& store, Result<Installer> installer) {
   KR_CO_CHECK(installer);
-  const auto permit = content::Permit::for_installer(Repository::parse(kPackageRepository).value());
+  const auto permit = content::Permit::for_installer(Repository::parse(api::kPackageRepository).value());
   KR_CO_TRY(const auto source, co_await store.open(permit, installer->package));
   content::Sender sender(exchange, *source);
   KR_CO_CHECK(co_await sender.prepare());

@@ -20,8 +20,6 @@ class Certificates;
 
 namespace kraken::node {
 
-inline constexpr const char* kPackageRepository = "kraken/dist";
-
 struct Installer {
   const config::NodeConfig* config = nullptr;
   std::vector<std::string> nodes = {};

@@ -1,20 +1,6 @@
 #include "src/node/placement.h"
 
-#include "config/exposure.h"
-
 namespace kraken::node {
-
-ring::Hash hash_of(const config::NodeConfig& config) {
-  if (config.hashring.hash == "sha256") return ring::Hash::kSha256;
-  return config.hashring.hash == "md5" ? ring::Hash::kMd5 : ring::Hash::kMurmur3;
-}
-
-Result<ring::Ring> ring_of(const config::NodeConfig& config) {
-  KR_TRY(const auto members, config::members(config));
-  std::vector<ring::Member> nodes;
-  for (const auto& member : members) nodes.push_back({member.host, member.label, static_cast<double>(member.weight)});
-  return ring::Ring::make(std::move(nodes), hash_of(config));
-}
 
 Result<ring::Ring> ring_of(const group::AdoptedRing& adopted, ring::Hash hash, std::vector<ring::Member>& leaving) {
   std::vector<ring::Member> active;
@@ -28,12 +14,6 @@ std::vector<group::Member> group_members(const config::NodeConfig& config, const
     out.push_back({.label = member.label, .host = member.host, .port = config.raft.port, .weight = static_cast<double>(member.weight)});
   }
   return out;
-}
-
-net::OwnAddressOptions address_options(const config::NodeConfig& config, const std::vector<config::Member>& members) {
-  net::OwnAddressOptions options{.host = config.node.host, .told = {}, .cluster = {}, .beyond_loopback = config::serves_other_hosts(config)};
-  for (const config::Member& member : members) options.cluster.push_back(member.host);
-  return options;
 }
 
 std::vector<std::string> order_members(std::span<const group::Member> members, std::string_view key, ring::Hash hash) {

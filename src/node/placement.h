@@ -7,18 +7,14 @@
 #include <vector>
 
 #include "config/load.h"
+#include "config/ring.h"
 #include "consensus/group/node.h"
 #include "src/base/error.h"
-#include "src/net/own_address.h"
 #include "src/core/ring/ring.h"
 
 namespace kraken::node {
 
-ring::Hash hash_of(const config::NodeConfig& config);
-Result<ring::Ring> ring_of(const config::NodeConfig& config);
 std::vector<group::Member> group_members(const config::NodeConfig& config, const std::vector<config::Member>& members);
-/// What this node listens on; what others dial is the hashstate's business.
-net::OwnAddressOptions address_options(const config::NodeConfig& config, const std::vector<config::Member>& members);
 /// The active nodes of an adopted ring; `leaving` gets the others.
 Result<ring::Ring> ring_of(const group::AdoptedRing& adopted, ring::Hash hash, std::vector<ring::Member>& leaving);
 /// Best labels first for a shard's key, as the groups want it.

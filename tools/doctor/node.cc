@@ -1,12 +1,13 @@
+#include "src/node/node.h"
+
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 
 #include "config/load.h"
-#include "src/node/access/gate.h"
-#include "src/node/health/problems.h"
-#include "src/node/placement.h"
+#include "src/base/problem_kinds.h"
+#include "src/net/own_address.h"
 #include "storage/kv/rocksdb/open.h"
 #include "tools/doctor/doctor.h"
 
@@ -35,11 +36,9 @@ class Node {
     check_process(metrics_, findings_);
     check_certificates(config_.tls, "node", findings_);
     if (!running_ && config_.access.is_on() && ::geteuid() == 0)  // other users cannot tell
-      for (const auto& checked :
-           {access::check_files(config_.access), access::check_audit_file(config_.access.audit.file)})
-        if (!checked) findings_.bad("access", checked.error().detail);
+      for (const Error& fault : node::check_access_files(config_.access)) findings_.bad("access", fault.detail);
     if (!running_ && config_.access.is_on() && config_.p2p.access == "off")
-      findings_.note("p2p.access", std::string(admin::kOpenPeers));
+      findings_.note("p2p.access", std::string(kOpenPeersText));
     check_cluster(own.value_or(""));
   }
 
@@ -86,16 +85,20 @@ class Node {
 
   void add_problem(const admin::Problem& problem, const std::string& own) {
     // These are mistakes in the setup: they last until somebody corrects them.
-    static const std::map<std::string, std::string> ids{
-        {"config_differs", "D04"}, {"port_closed", "D12"}, {"link_cut", "D12"}, {"clock_skew", "D20"}};
-    const std::string code = problem.code;
+    constexpr std::pair<ProblemCode, std::string_view> kIds[] = {{ProblemCode::kConfigDiffers, "D04"},
+                                                                 {ProblemCode::kPortClosed, "D12"},
+                                                                 {ProblemCode::kLinkCut, "D12"},
+                                                                 {ProblemCode::kClockSkew, "D20"}};
+    std::string id;
+    for (const auto& [code, its_id] : kIds)
+      if (problem.is(code)) id = its_id;
     const bool is_here = problem.node.empty() || problem.node == own;
     findings_.add(
-        {.kind = ids.contains(code) || problem.severity == "page" ? Finding::Kind::kBad : Finding::Kind::kNote,
+        {.kind = !id.empty() || problem.severity == ProblemKind::kPage ? Finding::Kind::kBad : Finding::Kind::kNote,
          .what = problem.node == own ? "node" : "cluster",
          .text = problem_text(problem),
-         .id = ids.contains(code) ? ids.at(code) : "",
-         .next = is_here && problem.next == "kraken doctor" ? "kraken help " + code : problem_next(problem)});
+         .id = id,
+         .next = is_here && problem.next == "kraken doctor" ? "kraken help " + problem.code : problem_next(problem)});
   }
 
   void check_disk(const char* store, const char* key, const std::string& path, std::uint64_t needed,

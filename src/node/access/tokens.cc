@@ -27,18 +27,7 @@ constexpr std::string_view kAlgorithm = "ES256";
 
 std::int64_t number_of(WallTime time) { return std::chrono::duration_cast<seconds>(time.time_since_epoch()).count(); }
 
-json object_in(std::string_view part) {
-  const auto text = from_base64url(part);
-  json out = text ? json::parse(*text, nullptr, false) : json();
-  return out.is_object() ? out : json::object();
-}
-
 }  // namespace
-
-json unverified_claims(std::string_view token) {
-  token.remove_prefix(token.find('.') + 1);
-  return object_in(token.substr(0, token.find('.')));
-}
 
 std::vector<Scope> scopes_in(const json& claims) {
   std::vector<Scope> out;
@@ -60,16 +49,6 @@ bool has_catalog_scope(const json& claims) {
   return access != claims.end() && std::any_of(access->begin(), access->end(), [](const json& entry) {
            return entry.is_object() && text_at(entry, "type") == "registry" && text_at(entry, "name") == "catalog";
          });
-}
-
-std::optional<WallTime> time_at(const json& claims, const char* name) {
-  constexpr double kLatest = 9e9;   // the year 2255
-  constexpr double kAbsurd = 1e12;  // probably milliseconds
-  const auto found = claims.find(name);
-  if (found == claims.end() || !found->is_number()) return std::nullopt;
-  const auto number = found->get<double>();
-  if (!(number >= 0 && number < kAbsurd)) return std::nullopt;
-  return WallTime(seconds(static_cast<std::int64_t>(std::min(number, kLatest))));
 }
 
 std::string_view action_for(Verb verb) {
@@ -157,8 +136,8 @@ Result<Tokens::Verified> Tokens::verify(const std::string& text, WallTime now) c
   const auto first = text.find('.');
   const auto last = text.rfind('.');
   if (text.size() > kTokenBytesMax || first == last) return fail(Code::kDenied, "malformed token");
-  const json header = object_in(std::string_view(text).substr(0, first));
-  const json claims = object_in(std::string_view(text).substr(first + 1, last - first - 1));
+  const json header = jwt_object(std::string_view(text).substr(0, first));
+  const json claims = jwt_object(std::string_view(text).substr(first + 1, last - first - 1));
   const auto chain = header.find("x5c");
   if (text_at(header, "alg") != kAlgorithm || header.contains("crit") || chain == header.end() || !chain->is_array() ||
       chain->size() != 1 || !chain->front().is_string())
@@ -195,7 +174,7 @@ Result<Tokens::Verified> Tokens::verify(const std::string& text, WallTime now) c
 
 bool Tokens::is_own(std::string_view text) const {
   if (text_at(unverified_claims(text), "aud") != service()) return false;
-  const json chain = object_in(text.substr(0, text.find('.'))).value("x5c", json());
+  const json chain = jwt_object(text.substr(0, text.find('.'))).value("x5c", json());
   if (!chain.is_array() || chain.empty() || !chain.front().is_string()) return false;
   // Two clusters may have the same name.
   const auto last = text.rfind('.');

@@ -14,6 +14,7 @@
 #include "http/need.h"
 #include "src/base/ttl_cache.h"
 #include "src/net/certificates.h"
+#include "src/registry/auth/jwt.h"
 
 namespace kraken::access {
 
@@ -28,14 +29,10 @@ struct Scope {
 /// Of the values of `scope`, each one or several with blanks between; what is none of ours is left out. kTooLarge
 /// beyond 32.
 Result<std::vector<Scope>> parse_scopes(const std::vector<std::string>& values);
-/// An empty object if the text is no JWT.
-nlohmann::json unverified_claims(std::string_view token);
 /// Those of a token's claim `access`, as docker's registries know it.
 std::vector<Scope> scopes_in(const nlohmann::json& claims);
 /// Whether that claim has the scope "registry:catalog".
 bool has_catalog_scope(const nlohmann::json& claims);
-/// A claim in Unix seconds, clamped to what the clock can hold. None if it is missing or not a time.
-std::optional<WallTime> time_at(const nlohmann::json& claims, const char* name);
 /// The action that a token needs for it.
 std::string_view action_for(http::Verb verb);
 

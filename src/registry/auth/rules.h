@@ -13,8 +13,8 @@
 
 #include "config/access.h"
 #include "http/need.h"
-#include "src/node/access/subject.h"
 #include "src/registry/auth/pattern_set.h"
+#include "src/registry/auth/subject.h"
 
 namespace kraken::access {
 

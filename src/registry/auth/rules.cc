@@ -1,4 +1,4 @@
-#include "src/node/access/rules.h"
+#include "src/registry/auth/rules.h"
 
 #include <algorithm>
 #include <array>

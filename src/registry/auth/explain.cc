@@ -1,4 +1,4 @@
-#include "src/node/access/explain.h"
+#include "src/registry/auth/explain.h"
 
 namespace kraken::access {
 namespace {

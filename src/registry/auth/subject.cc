@@ -1,4 +1,4 @@
-#include "src/node/access/subject.h"
+#include "src/registry/auth/subject.h"
 
 #include <charconv>
 #include <ranges>
