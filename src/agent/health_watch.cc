@@ -10,7 +10,6 @@
 namespace kraken::agent {
 namespace {
 
-constexpr Duration kTroubleInterval = std::chrono::seconds(5);
 constexpr Duration kPeerProbeTimeout = std::chrono::seconds(1);
 constexpr Duration kReachedRecently = std::chrono::seconds(20);  // a dial that times out ends after the successful ones
 constexpr Duration kUnreachableKept = std::chrono::minutes(15);
@@ -59,16 +58,14 @@ HealthWatch::Unreachable HealthWatch::unreachable() const {
 }
 
 net::Task<void> HealthWatch::probe_peers() {
-  for (;;) {
-    KR_CO_CHECK(co_await net::sleep_for(kTroubleInterval));
-    const Unreachable peers = unreachable();
-    for (const auto& [peer, failure] : peers) {
-      const auto socket = co_await net::dial(peer.first, peer.second, kPeerProbeTimeout);
-      if (!socket && socket.error().code == Code::kCancelled) co_return std::unexpected(socket.error());
-      const std::scoped_lock lock(mutex_);
-      if (socket || system_clock().monotonic() - failure.last > kUnreachableKept) unreachable_.erase(peer);
-    }
+  const Unreachable peers = unreachable();
+  for (const auto& [peer, failure] : peers) {
+    const auto socket = co_await net::dial(peer.first, peer.second, kPeerProbeTimeout);
+    if (!socket && socket.error().code == Code::kCancelled) co_return std::unexpected(socket.error());
+    const std::scoped_lock lock(mutex_);
+    if (socket || system_clock().monotonic() - failure.last > kUnreachableKept) unreachable_.erase(peer);
   }
+  co_return Result<>();
 }
 
 AgentHealth HealthWatch::report() const {
@@ -84,17 +81,10 @@ AgentHealth HealthWatch::report() const {
   return health;
 }
 
-net::Task<void> HealthWatch::wait_for_next_report(AgentHealth sent, Duration interval) {
-  for (Duration left = interval; left > Duration::zero(); left -= kTroubleInterval) {
-    const auto woken = co_await wakes_.wait(wakes_seen_, std::min(left, kTroubleInterval));
-    if (woken) wakes_seen_ = wakes_.version();
-    if (woken || woken.error().code == Code::kCancelled) co_return woken;
-    const AgentHealth now = report();
-    if (now.traffic.pulls.failed + now.traffic.peers.failed > 0 || now.unreachable.size() != sent.unreachable.size() ||
-        now.last_pull_s.has_value() != sent.last_pull_s.has_value())
-      break;
-  }
-  co_return Result<>();
+bool HealthWatch::has_news_since(const AgentHealth& sent) const {
+  const AgentHealth now = report();
+  return now.traffic.pulls.failed + now.traffic.peers.failed > 0 || now.unreachable.size() != sent.unreachable.size() ||
+         now.last_pull_s.has_value() != sent.last_pull_s.has_value();
 }
 
 }  // namespace kraken::agent

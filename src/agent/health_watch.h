@@ -3,24 +3,24 @@
 
 #include "http/client_outcomes.h"
 #include "src/core/agent_health.h"
-#include "src/net/event.h"
 #include "src/net/task.h"
 
 namespace kraken::agent {
 
 class HealthWatch {
  public:
+  /// How often an agent in trouble probes its peers and reports.
+  static constexpr Duration kTroubleInterval = std::chrono::seconds(5);
+
   http::ClientOutcomes& clients() { return clients_; }
   /// The result of opening a blob with another agent.
   void dialled(const std::string& address, std::uint16_t port, const Result<>& result);
-  /// Retries unreachable peers, so that their problem ends without another pull. Runs until cancelled.
+  /// Retries unreachable peers, so that their problem ends without another pull.
   net::Task<void> probe_peers();
 
   AgentHealth report() const;
-  /// Waits for `interval`, or less once `sent` is out of date in a way that matters.
-  net::Task<void> wait_for_next_report(AgentHealth sent, Duration interval);
-  /// Ends that wait, or the next one.
-  void report_soon() { wakes_.notify(); }
+  /// Whether the earlier report is out of date in a way that matters.
+  bool has_news_since(const AgentHealth& sent) const;
 
  private:
   struct Failure {
@@ -33,8 +33,6 @@ class HealthWatch {
   const MonotonicTime started_ = system_clock().monotonic();
   http::ClientOutcomes clients_;
   OutcomeWindow handshakes_;
-  net::Event wakes_;
-  std::uint64_t wakes_seen_ = wakes_.version();
   mutable std::mutex mutex_;  // guards the rest
   Unreachable unreachable_;
   std::optional<MonotonicTime> reached_at_;

@@ -27,9 +27,16 @@ std::string host_platform() {
 
 }  // namespace
 
-void Preheater::start(net::Scope& scope) {
-  scope.spawn("agent.preheat_poll", poll_loop());
-  scope.spawn("agent.preheat", download_loop());
+void Preheater::add_workers(net::WorkerScope& scope) {
+  scope.add({.name = "agent.preheat_poll",
+             .step = [this] { return poll(); },
+             .pause = [this] { return jobs_.empty() ? net::Worker::kNever : poll_interval_; },
+             .woken_by = &poll_now_,
+             .on_failure = {log::Level::kDebug, "agent.preheat_poll_failed"}});
+  scope.add({.name = "agent.preheat",
+             .step = [this] { return run_next_job(); },
+             .pause = [this] { return next_job() ? net::Worker::kAtOnce : net::Worker::kNever; },
+             .woken_by = &assigned_});
 }
 
 void Preheater::wake(std::string name, std::string address) {
@@ -38,20 +45,9 @@ void Preheater::wake(std::string name, std::string address) {
   poll_now_.notify();
 }
 
-net::Task<> Preheater::poll_loop() {
-  Duration interval = 1s;
-  for (std::uint64_t seen = 0;;) {
-    const auto woken = co_await poll_now_.wait(seen, jobs_.empty() ? 1h : interval);
-    if (!woken && woken.error().code == Code::kCancelled) co_return woken;
-    if (!woken && jobs_.empty()) continue;
-    seen = poll_now_.version();
-    const auto polled = co_await poll();
-    if (!polled) log::debug("agent.preheat_poll_failed", "error=\"{}\"", polled.error().detail);
-    interval = polled ? std::clamp(*polled, kPreheatRetry.min, kPreheatRetry.max) : kPreheatRetry.next(interval);
-  }
-}
-
-net::Task<Duration> Preheater::poll() {
+net::Task<> Preheater::poll() {
+  if (name_.empty()) co_return Result<>();              // No heartbeat has mentioned a job yet.
+  poll_interval_ = kPreheatRetry.next(poll_interval_);  // This stands if the poll fails.
   preheat::Report report{.name = name_, .address = address_, .jobs = {}};
   for (const auto& job : jobs_) {
     preheat::Progress& progress = report.jobs[job->assignment.id] = job->progress;
@@ -59,8 +55,7 @@ net::Task<Duration> Preheater::poll() {
     KR_CO_TRY(const auto torrents, co_await scheduler_.torrents(job->downloading));
     for (const p2p::TorrentStatus& torrent : torrents) progress.done_bytes += torrent.bytes_here;
   }
-  KR_CO_TRY(const std::string response, co_await cluster_.post_tracker("/preheat/work", preheat::encode(report)));
-  KR_CO_TRY(auto work, preheat::decode<preheat::Work>(response));
+  KR_CO_TRY(auto work, co_await cluster_.call(api::kTracker.preheat_work({}, report)));
 
   const auto before = std::exchange(jobs_, {});
   for (const auto& job : before) job->is_withdrawn = true;
@@ -72,34 +67,34 @@ net::Task<Duration> Preheater::poll() {
     job.is_withdrawn = false;
   }
   assigned_.notify();
-  co_return std::chrono::seconds(work.poll_seconds);
+  poll_interval_ = std::clamp<Duration>(std::chrono::seconds(work.poll_seconds), kPreheatRetry.min, kPreheatRetry.max);
+  co_return Result<>();
 }
 
-net::Task<> Preheater::download_loop() {
-  for (;;) {
-    const auto next =
-        std::ranges::find_if(jobs_, [](const auto& job) { return job->assignment.ready && !job->progress.finished; });
-    if (next == jobs_.end()) {
-      const auto woken = co_await assigned_.wait(assigned_.version(), 1h);
-      if (!woken && woken.error().code == Code::kCancelled) co_return woken;
-      continue;
-    }
-    const std::shared_ptr<Job> job = *next;
-    Result<> result = co_await download(*job);
-    for (std::uint32_t attempt = 1; attempt < kPreheatAttempts && !result && result.error().retryable() &&
-                                    result.error().code != Code::kDiskFull && !job->is_withdrawn;
-         ++attempt) {
-      KR_CO_CHECK(co_await net::sleep_for(kPreheatRetry.delay(attempt + 1)));
-      result = co_await download(*job);
-    }
-    if (result && job->assignment.unpack) result = co_await unpack_job(*job);
-    job->progress.finished = true;
-    if (!result) job->progress.error = result.error().to_string().substr(0, preheat::kErrorBytesMax);
-    log::info("agent.preheat_ended", "id={} bytes={} error=\"{}\"", job->assignment.id, job->progress.done_bytes,
-              job->progress.error);
-    // An agent that is stopping must not report that as the job's failure.
-    if (result || result.error().code != Code::kCancelled) poll_now_.notify();
+std::shared_ptr<Preheater::Job> Preheater::next_job() const {
+  const auto next =
+      std::ranges::find_if(jobs_, [](const auto& job) { return job->assignment.ready && !job->progress.finished; });
+  return next == jobs_.end() ? nullptr : *next;
+}
+
+net::Task<> Preheater::run_next_job() {
+  const std::shared_ptr<Job> job = next_job();
+  if (!job) co_return Result<>();
+  Result<> result = co_await download(*job);
+  for (std::uint32_t attempt = 1; attempt < kPreheatAttempts && !result && result.error().retryable() &&
+                                  result.error().code != Code::kDiskFull && !job->is_withdrawn;
+       ++attempt) {
+    KR_CO_CHECK(co_await net::sleep_for(kPreheatRetry.delay(attempt + 1)));
+    result = co_await download(*job);
   }
+  if (result && job->assignment.unpack) result = co_await unpack_job(*job);
+  job->progress.finished = true;
+  if (!result) job->progress.error = result.error().to_string().substr(0, preheat::kErrorBytesMax);
+  log::info("agent.preheat_ended", "id={} bytes={} error=\"{}\"", job->assignment.id, job->progress.done_bytes,
+            job->progress.error);
+  // An agent that is stopping must not report that as the job's failure.
+  if (result || result.error().code != Code::kCancelled) poll_now_.notify();
+  co_return Result<>();
 }
 
 net::Task<> Preheater::download(Job& job) {

@@ -1,10 +1,11 @@
 #pragma once
 // Downloads the images of this agent's preheat jobs, one blob at a time, has them unpacked if the job says so, and
-// reports its progress (src/node/preheat). Threads: the loop of the scope that it is started in.
+// reports its progress (src/node/preheat). Threads: the loop of the scope of its workers.
 
 #include "src/agent/blobs.h"
 #include "src/agent/unpack_queue.h"
 #include "src/api/messages/preheat.h"
+#include "src/net/workers.h"
 
 namespace kraken::agent {
 
@@ -21,7 +22,7 @@ class Preheater {
         unpack_queue_(unpack_queue) {}
 
   /// `scope` stops before this is destroyed.
-  void start(net::Scope& scope);
+  void add_workers(net::WorkerScope& scope);
   /// A heartbeat response said that some agent has a job. Takes the heartbeat's name and address.
   void wake(std::string name, std::string address);
   /// Has the tag's image unpacked outside any job, by a runtime with that API. Any loop.
@@ -35,10 +36,11 @@ class Preheater {
     bool is_withdrawn = false;
   };
 
-  net::Task<> poll_loop();
-  /// Returns the time until the next poll.
-  net::Task<Duration> poll();
-  net::Task<> download_loop();
+  /// Reports the progress, and learns of jobs.
+  net::Task<> poll();
+  /// The oldest job that is ready and unfinished, or null.
+  std::shared_ptr<Job> next_job() const;
+  net::Task<> run_next_job();
   net::Task<> download(Job& job);
   net::Task<> unpack_job(const Job& job) const;
   net::Task<unpack::Task> unpack_task(Repository repository, Digest digest) const;
@@ -54,6 +56,7 @@ class Preheater {
   std::string name_;
   std::string address_;
   std::vector<std::shared_ptr<Job>> jobs_;  // oldest first; only poll() changes the list
+  Duration poll_interval_ = std::chrono::seconds(1);
   net::Event poll_now_;
   net::Event assigned_;
 };
