@@ -13,13 +13,16 @@ constexpr std::uint32_t kFailuresAfterOutage = 2;  // The first may belong to a 
 constexpr std::size_t kErrorsQuotedMax = 3;
 constexpr std::size_t kQuotedBytesMax = 200;
 
+bool may_follow_outage(const Error& error) {
+  return error.retryable() || error.code == Code::kOutcomeUnknown || error.code == Code::kDiskFull;
+}
+
 }  // namespace
 
 bool FailingWorkers::is_explained(const WorkerStatus& worker) const {
   const auto before = failures_in_outage_.find(worker.name);
   if (before == failures_in_outage_.end() || worker.last_success > outage_seen_) return false;
-  const bool may_follow_outage = worker.last_error->retryable() || worker.last_error->code == Code::kOutcomeUnknown;
-  return may_follow_outage && worker.failures < before->second + kFailuresAfterOutage;
+  return may_follow_outage(*worker.last_error) && worker.failures < before->second + kFailuresAfterOutage;
 }
 
 std::string FailingWorkers::describe(const std::vector<WorkerStatus>& workers, Outage outage) {

@@ -1,14 +1,13 @@
 #include "src/node/health.h"
 
 #include <algorithm>
-#include <set>
 
 #include "src/base/file.h"
 #include "src/base/hex.h"
 #include "src/core/digest.h"
 #include "src/node/access/founding/tls_directory.h"
-#include "src/node/blobs/backends/backend_cache.h"
 #include "src/node/blobs/upkeep/disk.h"
+#include "src/node/health/monitor.h"
 #include "src/node/health/problems.h"
 
 namespace kraken::node {
@@ -21,13 +20,14 @@ admin::Reason Health::FullDisk::reason(std::string_view before, std::string_view
           fmt::format("{}the disk of {} is full, below {}.reserve{}. Free some space", before, path, store, after)};
 }
 
-net::Task<void> Health::watch_metadata() {
-  const auto current = std::filesystem::path(config_.metadata.path) / "CURRENT";
-  for (;;) {
-    KR_CO_CHECK(co_await net::sleep_for(std::chrono::seconds(2)));
-    const auto opened = co_await runtime_.pool->run([&current] { return file::open(current, O_RDONLY); });
+net::Worker Health::watch_metadata() {
+  const auto look = [this] {
+    const auto opened = file::open(std::filesystem::path(config_.metadata.path) / "CURRENT", O_RDONLY);
     has_metadata_ = opened || opened.error().code != Code::kNotFound;
-  }
+  };
+  return {.name = "node.metadata_directory",
+          .step = net::blocking_step(*runtime_.pool, look),
+          .every = std::chrono::seconds(2)};
 }
 
 void Health::note_rejected_agent(const std::string& address, std::string_view error) {
@@ -128,33 +128,34 @@ admin::Reason Health::why_no_pushes() const {
                       : "If they are permanently lost, see `kraken help no_leader`")};
 }
 
-void Health::add_content_problems(admin::Condition& out) const {
-  const auto add = [&](const char* code, const std::string& subject, const std::vector<std::string>& texts) {
-    for (const std::string& text : std::set(texts.begin(), texts.end()))
-      out.problems.push_back({code, runtime_.label, subject, text});
-  };
-  add("content", runtime_.label + ":tasks", jobs_.executor->failures());
+RaisedProblems Health::find_problems() const {
+  RaisedProblems found;
+  if (std::string text = runtime_.certificates->problem(); !text.empty())
+    found.push_back({ProblemCode::kCertificate, std::move(text)});
+  if (runtime_.gate && !runtime_.checks_peers) found.push_back({ProblemCode::kOpenPeers, std::string(kOpenPeersText)});
   for (const std::string& path : {config_.metadata.path, config_.blobs.path})
     if (const auto space = file::disk_space(path); space && space->available_inodes < space->total_inodes / 10)
-      add("inodes_low", runtime_.label + ":" + path,
-          {fmt::format("the file system of {} has only {} of {} inodes left", path, space->available_inodes,
-                       space->total_inodes)});
+      found.push_back({ProblemCode::kInodesLow,
+                       fmt::format("the file system of {} has only {} of {} inodes left", path, space->available_inodes,
+                                   space->total_inodes),
+                       ProblemSubject::part_of_node(path)});
   if (const std::size_t count = runtime_.certificates->trust().revocation_count(); count > 100'000)
-    add("many_revocations", "revocations", {fmt::format("every agent holds {} revocations", count)});
-  add("content", "webhooks", jobs_.notifier->failures());
-  add("content", "pins", jobs_.pins->failures());
-  add("no_copy", runtime_.label + ":evicted blobs", storage_.blobs->cache.losses());
-  if (!external_.backends) return;
-  if (std::string note = storage_.misplaced_tags->note(); !note.empty()) out.notes.push_back(std::move(note));
+    found.push_back({ProblemCode::kManyRevocations, fmt::format("every agent holds {} revocations", count),
+                     ProblemSubject::shared("revocations")});
+  if (const Outcomes rejected = rejected_agents_.recent(); rejected.keeps_failing())
+    found.push_back(
+        {ProblemCode::kAgentsRefused, "this node rejects agents' certificates: " + rejected.commonest_error()});
+  if (external_.backends) add_unusable_backends(found);
+  return found;
+}
+
+/// Backends that are written are left out, because /status lists them with their pending writes.
+void Health::add_unusable_backends(RaisedProblems& found) const {
   std::map<std::string, std::string> unusable = external_.upstreams->problems();
-  for (const auto& [place, failure] : external_.backends->setup_failures()) {
-    if (place->is_written) {
-      out.backends.emplace(place->name, failure);
-    } else {
-      unusable[place->name] = failure;
-    }
-  }
-  for (const auto& [name, problem] : unusable) add("backend", name, {problem});
+  for (const auto& [place, failure] : external_.backends->setup_failures())
+    if (!place->is_written) unusable[place->name] = failure;
+  for (const auto& [name, text] : unusable)
+    found.push_back({ProblemCode::kBackend, text, ProblemSubject::shared(name)});
 }
 
 /// Keyed with the CA's key, so that it is of no use for guessing the token. "" unless the certificates are generated:
@@ -177,6 +178,12 @@ std::map<std::string, std::string> Health::settings() const {
   return all;
 }
 
+std::map<std::string, double> Health::weights() const {
+  std::map<std::string, double> by_label;
+  for (const config::Member& member : membership_.hashstate()) by_label[member.label] = member.weight;
+  return by_label;
+}
+
 void Health::reload(const config::NodeConfig& running) {
   const std::scoped_lock lock(settings_mutex_);
   settings_ = config::shared_values(running);
@@ -186,18 +193,9 @@ admin::Condition Health::condition() const {
   admin::Condition out{
       .not_ready = why_not_ready(),
       .takes_no_pushes = why_no_pushes(),
-      .disks = {{"metadata", config_.metadata.path, config_.metadata.reserve, metadata_.groups->disk().full},
-                {"blobs", config_.blobs.path, config_.blobs.reserve,
-                 storage_.blobs->disk.room() != blobs::Room::kHere}},
-      .backends = jobs_.write_back ? jobs_.write_back->failing() : std::map<std::string, std::string>{},
-      .remotes = jobs_.replication ? jobs_.replication->states() : std::vector<remotes::RemoteState>{},
-      .conflicts = external_.conflicts.latest(),
-      .certificate = runtime_.certificates->problem(),
-      .users_file = runtime_.gate ? runtime_.gate->users_problem() : "",
-      .audit_log = runtime_.gate ? runtime_.gate->audit_problem() : "",
-      .open_peers = std::string(runtime_.gate && !runtime_.checks_peers ? admin::kOpenPeers : ""),
-      .foreign_backends = jobs_.purge->foreign()};
-  for (const auto& [name, facts] : runtime_.certificates->in_use()) out.expiries[name] = facts.until;
+      .disks = {
+          {"metadata", config_.metadata.path, config_.metadata.reserve, metadata_.groups->disk().full},
+          {"blobs", config_.blobs.path, config_.blobs.reserve, storage_.blobs->disk.room() != blobs::Room::kHere}}};
   for (admin::Reason* reason : {&out.not_ready, &out.takes_no_pushes})
     if (const std::string team = metadata_.teams->largest_team();
         !team.empty() && reason->code == admin::disk_full_code("blobs"))
@@ -205,15 +203,57 @@ admin::Condition Health::condition() const {
   out.notes = metadata_.teams->notes();
   if (const std::string_view paused = metadata_.why_deletion_waits(); !paused.empty()) out.notes.emplace_back(paused);
   out.is_open = config_.access.open && !metadata_.admittance->is_shut_out();
-  add_content_problems(out);
-  if (const Outcomes rejected = rejected_agents_.recent(); rejected.keeps_failing())
-    out.problems.push_back({"agents_refused", runtime_.label, runtime_.label,
-                            "this node rejects agents' certificates: " + rejected.commonest_error()});
-  for (const backup::Problem& problem : jobs_.backup->problems()) {
-    out.problems.push_back({.code = problem.code, .subject = "cluster", .text = problem.text, .next = problem.next});
-    if (problem.since != 0) out.problems.back().since = WallTime(std::chrono::seconds(problem.since));
-  }
+  if (std::string note = external_.backends ? storage_.misplaced_tags->note() : ""; !note.empty())
+    out.notes.push_back(std::move(note));
   return out;
+}
+
+admin::StatusDeps Health::status_deps(const Swarm& swarm, const peers::Agents& fleet,
+                                      const http::ClientOutcomes& clients) {
+  return {.self = runtime_.label,
+          .zone = config_.node.zone,
+          .incarnation = metadata_.incarnation,
+          .roles = {{"proxy", config_.proxy.port},
+                    {"origin", config_.origin.port},
+                    {"peer", config_.origin.peer_port},
+                    {"tracker", config_.tracker.port},
+                    {"build_index", config_.build_index.port},
+                    {"raft", config_.raft.port},
+                    {"admin", config_.admin.port}},
+          .max_replica = config_.hashring.max_replica,
+          .hash = config_.hashring.hash,
+          .hashstate_grace = config_.raft.adopt_after,
+          .metadata_path = config_.metadata.path,
+          .started = runtime_.started,
+          .monitor = std::make_shared<admin::Monitor>(),
+          .pool = runtime_.pool.get(),
+          .workers = &runtime_.workers,
+          .certificates = runtime_.certificates.get(),
+          .gate = runtime_.gate.get(),
+          .groups = metadata_.groups.get(),
+          .metadata = metadata_.client.get(),
+          .followed = &metadata_.settings,
+          .nodes = &metadata_.nodes,
+          .fleet = &fleet,
+          .agents = &swarm.agents,
+          .peer_index = metadata_.peer_index.get(),
+          .clients = &clients,
+          .files = storage_.files.get(),
+          .uploads = &storage_.blobs->uploads,
+          .repair = jobs_.repair.get(),
+          .scrubber = jobs_.scrubber.get(),
+          .hash_scrubber = jobs_.hash_scrubber.get(),
+          .backends = external_.backends.get(),
+          .write_back = jobs_.write_back.get(),
+          .replication = jobs_.replication.get(),
+          .backup = jobs_.backup.get(),
+          .pull_secrets = &metadata_.teams->pull_secrets,
+          .condition = [this] { return condition(); },
+          .is_listening = [this] { return is_listening(); },
+          .settings = [this] { return settings(); },
+          .weights = [this] { return weights(); },
+          .may_be_gone =
+              [this](const std::string& label) { return membership_.forget_left(label, *metadata_.groups->ring()); }};
 }
 
 }  // namespace kraken::node

@@ -8,8 +8,11 @@
 
 #include "config/shared.h"
 #include "src/base/outcomes.h"
+#include "src/base/problems.h"
+#include "src/net/workers.h"
 #include "src/node/background_jobs.h"
 #include "src/node/health/status.h"
+#include "src/node/swarm.h"
 
 namespace kraken::node {
 
@@ -34,13 +37,12 @@ class Health {
   std::string not_serving();
   /// The reason, or empty if the node accepts pushes.
   std::string takes_no_pushes() const { return why_no_pushes().text; }
-  admin::Condition condition() const;
-  /// Open files hide that the metadata directory is gone, until the next restart. Runs until cancelled.
-  net::Task<void> watch_metadata();
+  /// What /status is read from. The arguments outlive the result.
+  admin::StatusDeps status_deps(const Swarm& swarm, const peers::Agents& fleet, const http::ClientOutcomes& clients);
+  /// Open files hide that the metadata directory is gone, until the next restart.
+  net::Worker watch_metadata();
   /// An agent whose certificate fails cannot report that itself.
   void note_rejected_agent(const std::string& address, std::string_view error);
-  /// The settings in effect that must match on all nodes.
-  std::map<std::string, std::string> settings() const;
   void reload(const config::NodeConfig& running);
 
  private:
@@ -59,7 +61,13 @@ class Health {
   admin::Reason why_no_pushes() const;
   bool lacks_leader() const;
   std::vector<FullDisk> full_disks() const;
-  void add_content_problems(admin::Condition& out) const;
+  admin::Condition condition() const;
+  /// The problems of the host, and of the libraries below the node.
+  RaisedProblems find_problems() const;
+  void add_unusable_backends(RaisedProblems& found) const;
+  /// The settings in effect that must match on all nodes.
+  std::map<std::string, std::string> settings() const;
+  std::map<std::string, double> weights() const;
 
   Runtime& runtime_;
   Membership& membership_;
@@ -77,6 +85,7 @@ class Health {
   const MonotonicTime opened_ = system_clock().monotonic();
   mutable std::mutex settings_mutex_;
   std::map<std::string, std::string> settings_ = config::shared_values(config_);
+  ProblemCheck problems_{[this] { return find_problems(); }};
 };
 
 }  // namespace kraken::node

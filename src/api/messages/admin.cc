@@ -50,10 +50,6 @@ RingStatus ClusterStatus::newest_ring() const {
   return newest == nodes.end() ? RingStatus() : newest->ring;
 }
 
-bool ClusterStatus::has_problem(std::string_view code) const {
-  return std::ranges::count(problems, code, &Problem::code) > 0;
-}
-
 std::uint64_t ClusterStatus::shards_to_repair() const {
   return summary.total > repair.shards_led ? summary.total - 1 : repair.shards_led;
 }

@@ -222,16 +222,16 @@ Explanation Gate::explain(const std::string& subject, Verb verb, const std::stri
                          subject, verb, repository);
 }
 
-std::string Gate::users_problem() const {
-  const std::scoped_lock changing(changing_);
-  return file_error_.empty() ? "" : file_error_ + "; the previous users stay in effect until the file is fixed";
-}
-
-std::string Gate::audit_problem() const {
-  const std::string error = audit_.problem();
-  if (error.empty()) return {};
-  return fmt::format("the audit log cannot be written, so {}: {}",
-                     policy()->config.audit.required ? "writes are rejected" : "records are lost", error);
+RaisedProblems Gate::find_problems() const {
+  RaisedProblems found;
+  if (const std::scoped_lock changing(changing_); !file_error_.empty())
+    found.push_back(
+        {ProblemCode::kUsersFile, file_error_ + "; the previous users stay in effect until the file is fixed"});
+  if (const std::string error = audit_.problem(); !error.empty())
+    found.push_back({ProblemCode::kAuditLog,
+                     fmt::format("the audit log cannot be written, so {}: {}",
+                                 policy()->config.audit.required ? "writes are rejected" : "records are lost", error)});
+  return found;
 }
 
 Realm Gate::realm(const Policy& policy) {

@@ -11,10 +11,11 @@
 
 #include "config/access.h"
 #include "http/rules.h"
+#include "src/base/problems.h"
 #include "src/node/access/audit.h"
 #include "src/node/access/decision.h"
 #include "src/node/access/directory.h"
-#include "src/node/access/explain.h"
+#include "src/registry/auth/explain.h"
 
 namespace kraken::access {
 
@@ -94,9 +95,6 @@ class Gate {
   std::string shared_state() const { return policy()->shared_state; }
   bool is_in_users_file(const std::string& user) const;
   Explanation explain(const std::string& subject, http::Verb verb, const std::string& repository) const;
-  /// For `kraken status`; "" if there is none.
-  std::string users_problem() const;
-  std::string audit_problem() const;
 
  private:
   /// Replaced as a whole, so that a request sees one consistent version.
@@ -111,6 +109,7 @@ class Gate {
   /// REQUIRES for these two: changing_ is held.
   Result<Policy> make_policy(const config::Access& access) const;
   void publish(Policy policy);
+  RaisedProblems find_problems() const;
   Realm realm(const Policy& policy);
   /// Drops unused groups, and rejects a disabled subject.
   void vet(Caller& caller, const Rules& rules) const;
@@ -130,6 +129,8 @@ class Gate {
   std::shared_ptr<const Policy> policy_;
   std::set<std::string> disabled_;
   std::map<std::string, WallTime> logins_ended_;
+
+  ProblemCheck problems_{[this] { return find_problems(); }};
 };
 
 }  // namespace kraken::access

@@ -12,23 +12,23 @@
 #include "src/net/parallel.h"
 #include "src/node/health/peer_watch.h"
 #include "src/node/metadata/client.h"
-#include "src/node/peers/ask_nodes.h"
+#include "src/node/peers/agents.h"
 
 namespace kraken::admin {
 namespace {
 
 constexpr std::size_t kRequestsAtOnce = 128;
 constexpr Duration kAgentTimeout = std::chrono::seconds(2);
-constexpr std::size_t kAgentsAskedMax = 2 * kRequestsAtOnce;  // per node; two rounds fit into ask_node's timeout
+constexpr std::size_t kAgentsAskedMax = 2 * kRequestsAtOnce;  // per node; two rounds fit into the timeout of a call
 
 net::Task<Events> latest_events(bool of_this_node, const StatusDeps& deps, api::Limit request) {
   if (request.limit == 0) co_return fail(Code::kInvalidArgument, "limit must be a positive number");
-  NodeAnswers<Events> answers;
+  peers::Responses<Events> answers;
   Events& own = answers.values.emplace_back();
   for (const events::Event& event : events::recent())
     own.events.push_back({to_rfc3339(event.time), deps.self, event.code, event.subject, event.text});
   if (!of_this_node) {
-    KR_CO_TRY(answers, co_await ask_nodes(deps, api::kStatus.node_events(request), ready(own)));
+    KR_CO_TRY(answers, co_await deps.nodes->call_all(api::kStatus.node_events(request), peers::ready(own)));
   }
   std::multimap<std::pair<std::string, std::string>, NodeEvent> by_time;
   for (const Events& node : answers.values)
@@ -58,7 +58,7 @@ net::Task<Checks> own_check(const StatusDeps& deps) {
 }
 
 net::Task<Checks> all_checks(const StatusDeps& deps) {
-  KR_CO_TRY(const auto answers, co_await ask_nodes(deps, api::kStatus.check_node(), own_check(deps)));
+  KR_CO_TRY(const auto answers, co_await deps.nodes->call_all(api::kStatus.check_node(), own_check(deps)));
   Checks all;
   for (const Checks& node : answers.values) std::ranges::copy(node.nodes, std::back_inserter(all.nodes));
   for (const auto& [label, error] : answers.errors) all.nodes.push_back({label, false, error.detail});
@@ -71,13 +71,13 @@ net::Task<Pulls> own_pulls(const StatusDeps& deps, api::Status::OfPulls request)
     co_return fail(Code::kInvalidArgument, "blobs must be a comma-separated list of hexadecimal digest prefixes");
   api::Request call(api::kAgentApi.pulls);
   call.set("blobs", request.blobs);
-  std::vector<AgentSeen> agents = deps.agents();
+  std::vector<AgentSeen> agents = agents_seen(deps);
   std::erase_if(agents, [&](const AgentSeen& agent) { return !agent.name.starts_with(request.agent); });
   Pulls out{.agents = agents.size(), .asked = std::min(agents.size(), kAgentsAskedMax)};
   agents.resize(out.asked);
   std::vector<net::Task<std::string>> requests;
   for (const AgentSeen& agent : agents)
-    requests.push_back(net::with_deadline(kAgentTimeout, fetch_from_agent(*deps.client, agent, call, 8192)));
+    requests.push_back(net::with_deadline(kAgentTimeout, deps.fleet->fetch({agent.address, agent.port}, call, 8192)));
   const auto bodies = co_await net::parallel(std::move(requests), kRequestsAtOnce);
   for (std::size_t i = 0; i < agents.size(); ++i) {
     const auto pull = parse_message<AgentPull>(bodies[i].value_or(""));
@@ -92,7 +92,8 @@ net::Task<Pulls> own_pulls(const StatusDeps& deps, api::Status::OfPulls request)
 }
 
 net::Task<Pulls> all_pulls(const StatusDeps& deps, api::Status::OfPulls request) {
-  KR_CO_TRY(const auto answers, co_await ask_nodes(deps, api::kStatus.node_pulls(request), own_pulls(deps, request)));
+  KR_CO_TRY(const auto answers,
+            co_await deps.nodes->call_all(api::kStatus.node_pulls(request), own_pulls(deps, request)));
   if (answers.errors.contains(deps.self)) co_return std::unexpected(answers.errors.at(deps.self));
   Pulls all{.unanswered = answers.unanswered()};
   for (const Pulls& node : answers.values) {

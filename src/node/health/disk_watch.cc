@@ -8,6 +8,7 @@
 #include "consensus/group/node.h"
 #include "src/net/file_pool.h"
 #include "src/node/metadata/client.h"
+#include "storage/blob/store.h"
 
 namespace kraken::admin {
 namespace {
@@ -51,11 +52,14 @@ net::Task<void> DiskWatch::check_syncs(const StatusDeps& deps) {
 net::Task<void> DiskWatch::check_usage(const StatusDeps& deps) {
   constexpr unsigned kPrefixesPerJob = 0x400;  // so that a large store neither holds a thread nor delays a stop
   std::map<std::string, std::uint64_t> used;
+  const auto add_blob = [&total = used["blobs"]](const Digest&, std::uint64_t bytes) {
+    total += bytes;
+    return true;
+  };
   for (unsigned first = 0; first <= 0xffff; first += kPrefixesPerJob) {
     const auto count = [&]() -> Result<> {
-      KR_TRY(const auto bytes, deps.blob_bytes(static_cast<std::uint16_t>(first),
-                                               static_cast<std::uint16_t>(first + kPrefixesPerJob - 1)));
-      used["blobs"] += bytes;
+      KR_CHECK(deps.files->list(static_cast<std::uint16_t>(first),
+                                static_cast<std::uint16_t>(first + kPrefixesPerJob - 1), add_blob));
       if (first == 0) used["metadata"] = metadata_bytes(deps.metadata_path);
       return {};
     };

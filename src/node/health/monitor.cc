@@ -1,44 +1,38 @@
 #include "src/node/health/monitor.h"
 
-#include "src/base/log.h"
-#include "src/net/file_pool.h"
-#include "src/net/scope.h"
+#include "src/base/metric_values.h"
 #include "src/node/health/node_status.h"
 
 namespace kraken::admin {
-namespace {
 
-constexpr Duration kCheckInterval = std::chrono::seconds(5);
-
-/// Rests at least `rest_factor` times as long as the check took, which bounds the cost of those that grow with the
-/// data.
-net::Task<void> repeat_check(std::function<net::Task<void>()> check, Duration interval, int rest_factor) {
-  for (Duration rest = std::chrono::seconds(1);;) {
-    KR_CO_CHECK(co_await net::sleep_for(rest));
-    const MonotonicTime start = system_clock().monotonic();
-    const auto checked = co_await check();
-    if (!checked) log::debug("monitor.check_failed", "error=\"{}\"", checked.error().detail);
-    rest = std::max(interval, (system_clock().monotonic() - start) * rest_factor);
-  }
+PullTotals Monitor::last_hour() {
+  const std::scoped_lock lock(last_hour_mutex_);
+  const auto refreshed = static_cast<std::uint64_t>(metrics::sum_of("kraken_blobs_refreshed_bytes_total"));
+  return last_hour_.sample({.upstream_bytes = refreshed}, system_clock().monotonic());
 }
 
-/// Gives problems their start times even if nobody asks. Off the loop, because it waits for the disks and for Raft.
-net::Task<void> check_problems(const StatusDeps& deps) {
-  return deps.pool->run([&deps]() -> Result<> {
-    measure(deps);
-    return {};
-  });
-}
-
-}  // namespace
-
-void start_monitor(net::Scope& scope, const StatusDeps& deps) {
+void add_monitor(net::WorkerScope& scope, const StatusDeps& deps) {
+  constexpr Duration kCheckInterval = std::chrono::seconds(5);
+  const auto add = [&scope](net::Worker check) {
+    check.first = std::chrono::seconds(1);
+    check.on_failure.event = "monitor.check_failed";
+    scope.add(std::move(check));
+  };
   Monitor& monitor = *deps.monitor;
-  scope.spawn("monitor.peers", repeat_check([&] { return monitor.peers.check(deps); }, kCheckInterval, 0));
-  scope.spawn("monitor.syncs", repeat_check([&] { return monitor.disks.check_syncs(deps); }, kCheckInterval, 0));
-  scope.spawn("monitor.usage", repeat_check([&] { return monitor.disks.check_usage(deps); }, 3 * kCheckInterval, 100));
-  scope.spawn("monitor.tasks", repeat_check([&] { return monitor.tasks.check(deps); }, kCheckInterval, 50));
-  scope.spawn("monitor.problems", repeat_check([&] { return check_problems(deps); }, kCheckInterval, 0));
+  add({.name = "monitor.peers", .step = [&] { return monitor.peers.check(deps); }, .every = kCheckInterval});
+  add({.name = "monitor.syncs", .step = [&] { return monitor.disks.check_syncs(deps); }, .every = kCheckInterval});
+  add({.name = "monitor.usage",
+       .step = [&] { return monitor.disks.check_usage(deps); },
+       .every = 3 * kCheckInterval,
+       .rest = 100});
+  add({.name = "monitor.tasks",
+       .step = [&] { return monitor.tasks.check(deps); },
+       .every = kCheckInterval,
+       .rest = 50});
+  // This gives problems their start times even if nobody asks. It waits for the disks and for Raft.
+  add({.name = "monitor.problems",
+       .step = net::blocking_step(*deps.pool, [&deps] { measure(deps); }),
+       .every = kCheckInterval});
 }
 
 }  // namespace kraken::admin

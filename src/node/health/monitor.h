@@ -1,14 +1,15 @@
 #pragma once
-// A node's periodic checks, whose results /status and the metrics report. Threads: the checks run on the scope's loop.
+// What a node remembers for /status and the metrics, and the periodic checks that update it.
+// Threads: the checks run on the scope's loop; the rest is for any thread.
 
+#include <mutex>
+
+#include "src/base/last_hour.h"
+#include "src/net/failing_workers.h"
 #include "src/node/health/disk_watch.h"
 #include "src/node/health/peer_watch.h"
 #include "src/node/health/problem_history.h"
 #include "src/node/health/task_watch.h"
-
-namespace kraken::net {
-class Scope;
-}
 
 namespace kraken::admin {
 
@@ -17,9 +18,17 @@ struct Monitor {
   DiskWatch disks;
   TaskWatch tasks;
   ProblemHistory history;
+  net::FailingWorkers workers;
+
+  /// The totals of this node alone.
+  PullTotals last_hour();
+
+ private:
+  std::mutex last_hour_mutex_;
+  LastHour last_hour_;
 };
 
-/// Updates `deps.monitor` until the scope stops. `deps` must last that long.
-void start_monitor(net::Scope& scope, const StatusDeps& deps);
+/// Adds the workers that update `deps.monitor`. `deps` must last until the scope has stopped.
+void add_monitor(net::WorkerScope& scope, const StatusDeps& deps);
 
 }  // namespace kraken::admin

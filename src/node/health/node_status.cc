@@ -3,14 +3,25 @@
 #include <algorithm>
 
 #include "consensus/group/node.h"
+#include "http/client_outcomes.h"
 #include "src/base/build_info.h"
 #include "src/base/file.h"
 #include "src/base/human.h"
 #include "src/base/metrics.h"
 #include "src/base/vitals.h"
+#include "src/net/certificates.h"
+#include "src/node/blobs/receiving/uploads.h"
 #include "src/node/health/monitor.h"
 #include "src/node/health/problems.h"
+#include "src/node/health/raised.h"
+#include "src/node/health/repair_status.h"
 #include "src/node/health/status.h"
+#include "src/node/replication/replication.h"
+#include "src/node/teams/pull_secrets.h"
+#include "src/node/tracker/peer_index.h"
+#include "src/node/upkeep/write_back.h"
+#include "storage/backend/backends.h"
+#include "storage/blob/store.h"
 
 namespace kraken::admin {
 namespace {
@@ -124,17 +135,12 @@ void add_condition(NodeStatus& node, const Condition& condition) {
   if (!node.ready) node.not_ready_code = condition.not_ready.code;
   node.takes_no_pushes = condition.takes_no_pushes.text;
   node.takes_no_pushes_code = condition.takes_no_pushes.code;
-  node.conflicts = condition.conflicts;
   node.notes = condition.notes;
   node.open = condition.is_open;
-  node.certificate = condition.certificate;
-  node.users_file = condition.users_file;
-  node.audit_log = condition.audit_log;
-  node.open_peers = condition.open_peers;
-  node.foreign_backends = condition.foreign_backends;
-  for (const auto& [backend, why] : condition.backends) node.backends.push_back({backend, why});
-  for (const auto& [name, expiry] : condition.expiries) node.certificates.push_back({name, to_rfc3339(expiry)});
-  for (const remotes::RemoteState& state : condition.remotes) {
+}
+
+void add_remotes(NodeStatus& node, const remotes::Replication& replication) {
+  for (const remotes::RemoteState& state : replication.states()) {
     RemoteStatus& remote = node.remotes.emplace_back(RemoteStatus{state.name, state.why, state.waiting});
     for (const remotes::Late& late : state.oldest)
       remote.oldest.push_back({late.name, late.error, in_seconds(late.age)});
@@ -142,14 +148,27 @@ void add_condition(NodeStatus& node, const Condition& condition) {
   }
 }
 
-void add_backlogs(NodeStatus& node, const StatusDeps& deps, const Condition& condition) {
+/// Why pushes cannot be written to a backend now, by its name. REQUIRES: the node has backends.
+std::map<std::string, std::string> failing_backends(const StatusDeps& deps) {
+  auto failing = deps.write_back->failing();
+  for (const auto& [place, failure] : deps.backends->setup_failures())
+    if (place->is_written) failing.emplace(place->name, failure);
+  return failing;
+}
+
+void add_backlogs(NodeStatus& node, const StatusDeps& deps) {
   const auto row_of = [](const TaskBacklog& backlog) { return Backlog{backlog.waiting, in_seconds(backlog.oldest)}; };
   TaskBacklogs backlogs = deps.monitor->tasks.backlogs();
   for (const auto& [kind, backlog] : backlogs.by_kind) node.tasks[kind] = row_of(backlog);
-  for (const auto& [name, is_written] : deps.backends) {
-    BackendStatus& backend = node.backend_states[name] = {row_of(backlogs.by_backend[name]), name, is_written};
-    if (condition.backends.contains(name)) backend.why = condition.backends.at(name);
-    if (is_written) backend.up = !condition.backends.contains(name);
+  if (deps.backends == nullptr) return;
+  const auto failing = failing_backends(deps);
+  for (const auto& [name, why] : failing) node.backends.push_back({name, why});
+  for (const auto& place : deps.backends->places()) {
+    const std::string& name = place->name;
+    BackendStatus& backend = node.backend_states[name];  // Several places may share a name.
+    backend = {row_of(backlogs.by_backend[name]), name, backend.written || place->is_written};
+    if (failing.contains(name)) backend.why = failing.at(name);
+    if (backend.written) backend.up = !failing.contains(name);
   }
 }
 
@@ -162,9 +181,9 @@ std::uint64_t failure_tolerance(const NodeStatus& node, const StatusDeps& deps) 
   for (const ClosedPorts& closed : node.closed_ports)
     if (closed.replication) usable.erase(closed.node);
   const auto is_usable = [&](const std::string& label) { return usable.contains(label); };
-  std::vector<StatusMember> members = deps.members();
-  std::erase_if(members, std::mem_fn(&StatusMember::leaves));
-  const auto live = std::ranges::count_if(members, is_usable, &StatusMember::label);
+  std::vector<peers::Member> members = deps.nodes->members();
+  std::erase_if(members, std::mem_fn(&peers::Member::leaves));
+  const auto live = std::ranges::count_if(members, is_usable, &peers::Member::label);
   const auto replicas = std::min(static_cast<std::ptrdiff_t>(deps.max_replica), std::ssize(members));
   auto tolerance = std::min(replicas - 1 - (std::ssize(members) - live), live - (replicas / 2 + 1));
   for (const ShardView& shard : node.shards)
@@ -173,15 +192,16 @@ std::uint64_t failure_tolerance(const NodeStatus& node, const StatusDeps& deps) 
   return static_cast<std::uint64_t>(std::max<std::ptrdiff_t>(tolerance, 0));
 }
 
-std::vector<Problem> current_problems(const NodeStatus& node, const StatusDeps& deps, const Condition& condition) {
+std::vector<Problem> current_problems(const NodeStatus& node, const StatusDeps& deps, const RaisedProblems& raised) {
   if (is_removed(node, deps.self)) return {};
   std::vector<Problem> all = problems_of_node(node);
-  std::ranges::copy(condition.problems, std::back_inserter(all));
+  std::ranges::copy(reported_by(deps.self, raised), std::back_inserter(all));
   std::ranges::copy(deps.monitor->peers.problems(), std::back_inserter(all));
   if (const auto sync = deps.monitor->disks.slow_sync_seconds())
-    all.push_back({"slow_disk", deps.self, deps.self,
-                   fmt::format("the disk of {} is slow: a sync takes {}; this node now leads {} of {} shards",
-                               deps.metadata_path, human_duration(*sync), node.groups.led, node.groups.total)});
+    all.push_back(
+        Problem::of(ProblemCode::kSlowDisk, deps.self, deps.self,
+                    fmt::format("the disk of {} is slow: a sync takes {}; this node now leads {} of {} shards",
+                                deps.metadata_path, human_duration(*sync), node.groups.led, node.groups.total)));
   const auto ring = deps.groups->ring();
   for (const PeerStatus& peer : node.peers) {
     const std::string& label = peer.label;
@@ -190,9 +210,11 @@ std::vector<Problem> current_problems(const NodeStatus& node, const StatusDeps& 
     if (!is_member || peer.up || !peer.way.empty() || !peer.refused.empty()) continue;
     const Duration silence =
         peer.heard_ms ? Duration(std::chrono::milliseconds(*peer.heard_ms)) : system_clock().monotonic() - deps.started;
-    if (silence >= kCutFor)
-      all.push_back({"down", label, label, "unreachable from " + deps.self, "", system_clock().wall() - silence});
+    if (silence < kCutFor) continue;
+    all.push_back(Problem::of(ProblemCode::kDown, label, label, "unreachable from " + deps.self));
+    all.back().since = system_clock().wall() - silence;
   }
+  add_failing_workers(all, deps.self, deps.monitor->workers, deps.workers->status());
   return all;
 }
 
@@ -216,10 +238,10 @@ Counters traffic_counters() {
 
 /// What both /status and the metrics need. Updates the problem history.
 NodeStatus describe(const StatusDeps& deps, const Condition& condition) {
-  const std::vector<StatusMember> members = deps.members();
-  const auto own = std::ranges::find(members, deps.self, &StatusMember::label);
+  const std::vector<peers::Member> members = deps.nodes->members();
+  const auto own = std::ranges::find(members, deps.self, &peers::Member::label);
   const group::MembershipStatus membership = deps.groups->membership();
-  const std::vector<AgentSeen> agents = deps.agents();
+  const std::vector<AgentSeen> agents = agents_seen(deps);
   NodeStatus out{.label = deps.self,
                  .host = own == members.end() ? "" : own->host,
                  .weight = own == members.end() ? 0 : own->weight,
@@ -228,21 +250,24 @@ NodeStatus describe(const StatusDeps& deps, const Condition& condition) {
                  .version = std::string(build_version()),
                  .commit = std::string(build_commit()),
                  .incarnation = deps.incarnation,
-                 .blob_store = deps.blob_store,
+                 .blob_store = deps.files->id().str(),
                  .zone = deps.zone,
                  .roles = deps.roles,
                  .ring = ring_status(membership, deps),
                  .resident_bytes = vitals::resident_bytes(),
-                 .uploads = deps.uploads(),
-                 .repair = deps.repair(),
+                 .uploads = deps.uploads->active(),
+                 .repair = repair_status(deps),
                  .closed_ports = deps.monitor->peers.closed_ports(),
                  .agents_known = agents.size()};
   out.rollout = {membership.rollout.version, membership.rollout.next, membership.rollout.waits_for};
   out.hashring = {deps.max_replica, deps.hash};
   out.links = cut_links(out, *deps.groups, membership.cuts);
-  if (deps.pull_secrets) out.pull_secrets = deps.pull_secrets();
+  out.pull_secrets = deps.pull_secrets->counts();
   add_condition(out, condition);
-  add_backlogs(out, deps, condition);
+  add_backlogs(out, deps);
+  if (deps.replication != nullptr) add_remotes(out, *deps.replication);
+  for (const auto& [name, facts] : deps.certificates->in_use())
+    out.certificates.push_back({name, to_rfc3339(facts.until)});
   for (const group::PeerStatus& peer : deps.groups->peers())
     out.peers.push_back({peer.label, peer.refused, peer.way, peer.up, milliseconds(peer.heard)});
   for (const vitals::Disk& disk : condition.disks) out.disk[disk.store] = disk_status(disk, deps.monitor->disks);
@@ -252,12 +277,14 @@ NodeStatus describe(const StatusDeps& deps, const Condition& condition) {
     out.agents->push_back({agent.name, agent.address, agent.problem, "", in_seconds(agent.heard),
                            agent.health != nullptr, agent.identity,
                            agent.health ? agent.health->peer_port : std::uint16_t{0}});
-  out.last_hour = deps.last_hour ? deps.last_hour() : PullTotals();
+  out.last_hour = deps.monitor->last_hour();
   for (const AgentSeen& agent : agents)
     if (agent.health && agent.health->last_hour) out.last_hour = out.last_hour + *agent.health->last_hour;
   out.failure_tolerance = failure_tolerance(out, deps);
-  Problems problems = current_problems(out, deps, condition);
-  out.traffic = assess_traffic(deps.self, deps.traffic(), agents, problems);
+  const RaisedProblems raised = raised_problems();
+  derive_problem_fields(out, raised);
+  Problems problems = current_problems(out, deps, raised);
+  out.traffic = assess_traffic(deps.self, deps.clients->recent(), agents, problems);
   deps.monitor->history.update(problems);
   out.problems = ranked(std::move(problems));
   return out;
@@ -269,9 +296,8 @@ RingStatus ring_status(const StatusDeps& deps) { return ring_status(deps.groups-
 
 NodeStatus node_status(const StatusDeps& deps) {
   NodeStatus out = describe(deps, deps.condition());
-  const SwarmSeen seen = deps.swarm();
-  out.agents_seen = seen.agents;
-  out.torrents_seen = seen.torrents;
+  out.agents_seen = deps.peer_index->agents();
+  out.torrents_seen = deps.peer_index->torrents();
   out.counters = traffic_counters();
   return out;
 }
@@ -295,11 +321,11 @@ void measure(const StatusDeps& deps) {
                    "Seconds for which the oldest background task has been due, in the shards that this node leads",
                    {{"kind", kind}})
         .set(backlog.oldest_seconds);
-  for (const auto& [name, is_written] : deps.backends)
-    if (is_written)
+  for (const auto& [name, backend] : node.backend_states)
+    if (backend.up)
       metrics::gauge("kraken_backend_up", "0 while this node's writes to the backend fail, otherwise 1",
-                     {{"backend", name}})
-          .set(condition.backends.contains(name) ? 0 : 1);
+                     {Problem::of(ProblemCode::kBackend, name)})
+          .set(*backend.up ? 1 : 0);
   const ShardSums& groups = node.groups;
   metrics::gauge("kraken_lag_entries",
                  "Committed Raft entries that this node has yet to apply, in the shard with the most")

@@ -108,23 +108,24 @@ std::string unreported(const ClusterStatus& status) {
 
 bool is_unavailable(const ClusterStatus& status) {
   const auto mostly_fails = [](const Outcomes& all) { return all.keeps_failing() && all.failed >= all.ok; };
-  return status.has_problem("no_leader") || status.has_problem("no_pushes") || mostly_fails(status.traffic.pulls) ||
-         mostly_fails(status.traffic.pushes);
+  return status.has_problem(ProblemCode::kNoLeader) || status.has_problem(ProblemCode::kNoPushes) ||
+         mostly_fails(status.traffic.pulls) || mostly_fails(status.traffic.pushes);
 }
 
 std::string service_text(const ClusterStatus& status, const std::string& unreported_hosts) {
-  if (status.has_problem("no_leader")) return "pushes and tag lookups fail in shards without a leader";
-  if (status.has_problem("pulls_failing"))
-    return status.has_problem("pushes_failing") || status.has_problem("no_pushes") ? "pushes and pulls are failing"
-                                                                                   : "pulls are failing";
-  constexpr std::pair<const char*, const char*> kWorstFirst[] = {
-      {"no_pushes", "pushes are refused"},
-      {"pushes_failing", "pushes are failing"},
-      {"no_copy", "some images cannot be pulled"},
-      {"host_failing", "pulls are failing on a few hosts"},
-      {"audit_log", "pulls work, but pushes are not audited or are refused"},
-      {"backend", "pushes and pulls work unless they need a failing backend"},
-      {"peers_failing", "pulls work, but agents get nothing from their peers"}};
+  if (status.has_problem(ProblemCode::kNoLeader)) return "pushes and tag lookups fail in shards without a leader";
+  if (status.has_problem(ProblemCode::kPullsFailing))
+    return status.has_problem(ProblemCode::kPushesFailing) || status.has_problem(ProblemCode::kNoPushes)
+               ? "pushes and pulls are failing"
+               : "pulls are failing";
+  constexpr std::pair<ProblemCode, const char*> kWorstFirst[] = {
+      {ProblemCode::kNoPushes, "pushes are refused"},
+      {ProblemCode::kPushesFailing, "pushes are failing"},
+      {ProblemCode::kNoCopy, "some images cannot be pulled"},
+      {ProblemCode::kHostFailing, "pulls are failing on a few hosts"},
+      {ProblemCode::kAuditLog, "pulls work, but pushes are not audited or are refused"},
+      {ProblemCode::kBackend, "pushes and pulls work unless they need a failing backend"},
+      {ProblemCode::kPeersFailing, "pulls work, but agents get nothing from their peers"}};
   for (const auto& [code, text] : kWorstFirst)
     if (status.has_problem(code)) return text;
   return unreported_hosts.empty() ? "pushes and pulls work" : "no data on the requests to " + unreported_hosts;

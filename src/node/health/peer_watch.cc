@@ -9,7 +9,6 @@
 #include "src/net/deadline.h"
 #include "src/net/dial.h"
 #include "src/net/parallel.h"
-#include "src/node/peers/ask_node.h"
 
 namespace kraken::admin {
 namespace {
@@ -43,7 +42,7 @@ net::Task<void> probe_port(std::string host, std::uint16_t port, PeerProbe& prob
 }
 
 net::Task<void> fetch_summary(const StatusDeps& deps, std::string label, std::string agents, PeerProbe& probe) {
-  auto request = ask_node(*deps.client, deps.addresses, std::move(label), api::kStatus.peer({agents}));
+  auto request = deps.nodes->call(std::move(label), api::kStatus.peer({agents}));
   KR_CO_TRY(probe.summary, co_await net::with_deadline(kProbeTimeout, std::move(request)));
   probe.clock_offset = probe.summary->time - unix_seconds();
   co_return Result<>();
@@ -70,10 +69,10 @@ std::vector<Problem> compare_settings(SettingsByNode nodes, std::set<std::string
   std::vector<Problem> problems;
   for (const auto& [label, sentences] : differences) {
     const std::string text = fmt::format("{}", fmt::join(sentences, "; "));
-    problems.push_back(
-        {"config_differs", label, label,
-         text + (other_hashstate.contains(label) ? "; the ring does not change until all nodes agree"
-                                                 : "; the result of a request depends on the node that serves it")});
+    problems.push_back(Problem::of(
+        ProblemCode::kConfigDiffers, label, label,
+        text + (other_hashstate.contains(label) ? "; the ring does not change until all nodes agree"
+                                                : "; the result of a request depends on the node that serves it")));
   }
   return problems;
 }
@@ -82,10 +81,10 @@ void compare_clocks(const std::multimap<double, std::string>& offsets, std::vect
   const auto& [median, model] = *std::next(offsets.begin(), std::ssize(offsets) / 2);
   for (const auto& [offset, label] : offsets)
     if (std::abs(offset - median) > kSkewSecondsMax)
-      problems.push_back(
-          {"clock_skew", label, label,
-           fmt::format("the clock is {} {} {}'s, so valid tokens and certificates may be rejected",
-                       human_duration(std::abs(offset - median)), offset < median ? "behind" : "ahead of", model)});
+      problems.push_back(Problem::of(
+          ProblemCode::kClockSkew, label, label,
+          fmt::format("the clock is {} {} {}'s, so valid tokens and certificates may be rejected",
+                      human_duration(std::abs(offset - median)), offset < median ? "behind" : "ahead of", model)));
 }
 
 }  // namespace
@@ -94,17 +93,17 @@ PeerSummary peer_summary(const StatusDeps& deps, const std::string& agents) {
   PeerSummary summary{std::string(build_version()), unix_seconds(), deps.is_listening(), deps.settings()};
   if (agents.empty()) return summary;
   const std::string wanted = "," + agents + ",";
-  for (const AgentSeen& agent : deps.agents())
+  for (const AgentSeen& agent : agents_seen(deps))
     if (agent.health && wanted.contains("," + agent.address + ","))
       summary.agents[agent.address] = {in_seconds(agent.heard), static_cast<double>(agent.health->uptime_s)};
   return summary;
 }
 
 net::Task<void> PeerWatch::check(const StatusDeps& deps) {
-  const std::string suspects = fmt::format("{}", fmt::join(suspect_peers(deps.agents()), ","));
+  const std::string suspects = fmt::format("{}", fmt::join(suspect_peers(agents_seen(deps)), ","));
   std::map<std::string, PeerProbe> probes;
   std::vector<net::Task<void>> work;
-  for (const StatusMember& peer : deps.members()) {
+  for (const peers::Member& peer : deps.nodes->members()) {
     if (peer.leaves || peer.label == deps.self) continue;
     work.push_back(fetch_summary(deps, peer.label, suspects, probes[peer.label]));
     for (const auto& [role, port] : deps.roles) work.push_back(probe_port(peer.host, port, probes[peer.label]));
@@ -147,7 +146,7 @@ net::Task<void> PeerWatch::check(const StatusDeps& deps) {
   }
   compare_clocks(offsets, found);
   if (!running.empty())
-    if (const auto blocked = blocked_peers(deps.agents(), running)) found.push_back(*blocked);
+    if (const auto blocked = blocked_peers(agents_seen(deps), running)) found.push_back(*blocked);
 
   const std::scoped_lock lock(mutex_);
   closed_ = std::move(closed);

@@ -21,15 +21,19 @@ auto same_as(const Problem& one) {
   return [&one](const Problem& other) { return one.code == other.code && one.subject == other.subject; };
 }
 
+auto of_kind(ProblemCode code) {
+  return [code](const Problem& problem) { return problem.is(code); };
+}
+
 void keep_earlier(std::optional<WallTime>& since, const std::optional<WallTime>& other) {
   if (other && (!since || *other < *since)) since = other;
 }
 
 /// If `reason` is a full disk, the problem gets the amounts.
-void add_text(Problems& all, const char* code, const NodeStatus& node, const std::string& text,
+void add_text(Problems& all, ProblemCode code, const NodeStatus& node, const std::string& text,
               const std::string& reason = {}) {
   if (text.empty()) return;
-  Problem& problem = all.emplace_back(Problem{code, node.label, node.label, text});
+  Problem& problem = all.emplace_back(Problem::of(code, node.label, node.label, text));
   for (const auto& [store, disk] : node.disk) {
     if (reason != disk_full_code(store) || !disk.free_bytes) continue;
     const auto free = static_cast<double>(*disk.free_bytes);
@@ -45,19 +49,21 @@ void add_shards(Problems& all, const std::vector<std::uint64_t>& without_leader)
   if (without_leader.empty()) return;
   const std::string numbers = without_leader.size() > kShardsNamed ? fmt::format("{} in total", without_leader.size())
                                                                    : fmt::format("{}", fmt::join(without_leader, ", "));
-  all.push_back({"no_leader", "", "shards",
-                 fmt::format("shards without a leader ({}): their tags and blobs cannot be written now", numbers)});
+  all.push_back(
+      Problem::of(ProblemCode::kNoLeader, "", "shards",
+                  fmt::format("shards without a leader ({}): their tags and blobs cannot be written now", numbers)));
 }
 
 void add_lost(Problems& all, const RepairStatus& repair) {
   const auto lost =
       std::max(static_cast<std::ptrdiff_t>(repair.without_copy), repair.lost ? std::ssize(*repair.lost) : 0);
-  if (lost <= std::ranges::count(all, "no_copy", &Problem::code)) return;  // each has a problem of its own
+  if (lost <= std::ranges::count_if(all, of_kind(ProblemCode::kNoCopy))) return;  // each has a problem of its own
   const std::string example = repair.lost && !repair.lost->empty() ? repair.lost->front() : "";
-  all.push_back({"no_copy", "", kAllBlobs,
-                 fmt::format("{} no healthy replica{}; push the affected images again, or restore them from a backup",
-                             lost == 1 ? "1 blob has" : fmt::format("{} blobs have", lost),
-                             example.empty() ? "" : fmt::format(" ({}{})", example, lost == 1 ? "" : " and others"))});
+  all.push_back(
+      Problem::of(ProblemCode::kNoCopy, "", kAllBlobs,
+                  fmt::format("{} no healthy replica{}; push the affected images again, or restore them from a backup",
+                              lost == 1 ? "1 blob has" : fmt::format("{} blobs have", lost),
+                              example.empty() ? "" : fmt::format(" ({}{})", example, lost == 1 ? "" : " and others"))));
 }
 
 /// By source and target: an element of the source's "closed_ports".
@@ -77,17 +83,18 @@ void add_network(Problems& all, const std::vector<CutLink>& links, const Blockag
     const std::string& other = link.between[1];
     const std::string& way = link.way;
     cuts[{one, other}] = all.size();
-    all.push_back(
-        {"link_cut", "", one + "-" + other,
-         fmt::format("{} and {} cannot reach each other; {}", one, other,
-                     way.empty() ? "no other node can relay between them" : "requests are relayed through " + way)});
+    all.push_back(Problem::of(
+        ProblemCode::kLinkCut, "", one + "-" + other,
+        fmt::format("{} and {} cannot reach each other; {}", one, other,
+                    way.empty() ? "no other node can relay between them" : "requests are relayed through " + way)));
   }
   for (const auto& [ends, closed] : blockages) {
     const auto& [source, target] = ends;
     const bool is_one_way = probing.contains(target) && !blockages.contains({target, source});
-    const Problem problem{"port_closed", "", target,
-                          fmt::format("{} cannot reach {}:{} ({}){}", source, target, fmt::join(closed.ports, ","),
-                                      closed.error, is_one_way ? ", but the reverse direction works" : "")};
+    const auto problem =
+        Problem::of(ProblemCode::kPortClosed, "", target,
+                    fmt::format("{} cannot reach {}:{} ({}){}", source, target, fmt::join(closed.ports, ","),
+                                closed.error, is_one_way ? ", but the reverse direction works" : ""));
     if (const auto cut = cuts.find({source, target}); cut != cuts.end()) {
       all[cut->second].text += "; " + problem.text;
     } else if (const auto known = std::ranges::find_if(all, same_as(problem)); known != all.end()) {
@@ -97,20 +104,23 @@ void add_network(Problems& all, const std::vector<CutLink>& links, const Blockag
     }
   }
   for (Problem& problem : all)
-    if (problem.code == "port_closed" || problem.code == "link_cut") problem.text += "; check the firewalls and routes";
+    if (problem.is(ProblemCode::kPortClosed) || problem.is(ProblemCode::kLinkCut))
+      problem.text += "; check the firewalls and routes";
 }
 
 /// A remote that is unreachable, or the value that it has rejected for the longest.
 void add_remote(Problems& all, const RemoteStatus& remote, const std::string& label) {
   const std::string& name = remote.name;
   if (const std::string& why = remote.why; !why.empty()) {
-    all.push_back({"remote", label, name, fmt::format("replication to remote {} is delayed: {}", name, why)});
+    all.push_back(Problem::of(ProblemCode::kRemote, label, name,
+                              fmt::format("replication to remote {} is delayed: {}", name, why)));
     return;
   }
   for (const LateValue& late : remote.oldest) {
     const std::string& error = late.error;
     if (error.empty()) continue;
-    all.push_back({"remote", label, name, fmt::format("remote {} is missing {}: {}", name, late.value, error)});
+    all.push_back(Problem::of(ProblemCode::kRemote, label, name,
+                              fmt::format("remote {} is missing {}: {}", name, late.value, error)));
     return;
   }
 }
@@ -136,8 +146,8 @@ Problems merge_views(const std::vector<NodeStatus>& nodes) {
 
 /// One node sees only a part of these, so they are derived again from all answers.
 bool needs_all_views(const Problem& problem) {
-  return problem.code == "down" || problem.code == "no_leader" || problem.code == "link_cut" ||
-         problem.code == "port_closed" || (problem.code == "no_copy" && problem.subject == kAllBlobs);
+  return problem.is(ProblemCode::kDown) || problem.is(ProblemCode::kNoLeader) || problem.is(ProblemCode::kLinkCut) ||
+         problem.is(ProblemCode::kPortClosed) || (problem.is(ProblemCode::kNoCopy) && problem.subject == kAllBlobs);
 }
 
 void add_reachability(Problems& all, const std::vector<NodeStatus>& nodes, const std::vector<CutLink>& links) {
@@ -153,7 +163,7 @@ void add_reachability(Problems& all, const std::vector<NodeStatus>& nodes, const
     const auto hides_it = [&](const auto& entry) { return entry.first.second == label && entry.second.admin; };
     if (node.up || std::ranges::any_of(blockages, hides_it)) continue;
     std::erase_if(blockages, [&](const auto& entry) { return entry.first.second == label; });
-    all.push_back({"down", label, label, "unreachable: " + node.error});
+    all.push_back(Problem::of(ProblemCode::kDown, label, label, "unreachable: " + node.error));
   }
   add_network(all, links, blockages, probing);
 }
@@ -161,7 +171,7 @@ void add_reachability(Problems& all, const std::vector<NodeStatus>& nodes, const
 /// A lost quorum replaces its symptoms, whose remedies would need a quorum.
 void explain_quorum_loss(Problems& all, const ClusterStatus& status) {
   const std::set<std::string> missing = missing_for_quorum(status);
-  const auto cause = std::ranges::find(all, "no_leader", &Problem::code);
+  const auto cause = std::ranges::find_if(all, of_kind(ProblemCode::kNoLeader));
   if (missing.empty() || cause == all.end()) return;
   cause->subject = fmt::format("{}", fmt::join(missing, ", "));
   cause->text = fmt::format(
@@ -175,10 +185,13 @@ void explain_quorum_loss(Problems& all, const ClusterStatus& status) {
   cause->next =
       "kraken repair --offline recover --dry-run --config /etc/kraken/node.yaml --data " + shell_quote(metadata_path);
   std::erase_if(all, [&](const Problem& problem) {
-    if (problem.code == "down" || problem.code == "refused")
+    if (problem.is(ProblemCode::kDown) || problem.is(ProblemCode::kRefused))
       return missing.contains(problem.subject) || missing.contains(problem.node) || problem.node.empty();
-    if (problem.code == "pulls_failing" || problem.code == "pushes_failing") return true;
-    return (problem.code == "not_ready" || problem.code == "no_pushes") && problem.subject == problem.node;
+    if (problem.is(ProblemCode::kPullsFailing) || problem.is(ProblemCode::kPushesFailing) ||
+        problem.is(ProblemCode::kWorkerFailing))
+      return true;
+    return (problem.is(ProblemCode::kNotReady) || problem.is(ProblemCode::kNoPushes)) &&
+           problem.subject == problem.node;
   });
 }
 
@@ -186,12 +199,13 @@ void explain_quorum_loss(Problems& all, const ClusterStatus& status) {
 void explain_empty_disk(Problems& all, const std::string& label) {
   const std::string remedy = "kraken repair replace " + label;
   const auto cause = std::ranges::find_if(all, [&](const Problem& one) {
-    return one.code == "refused" && one.subject == label && one.text.ends_with(remedy);
+    return one.is(ProblemCode::kRefused) && one.subject == label && one.text.ends_with(remedy);
   });
   if (cause == all.end()) return;
   cause->next = remedy;
   std::erase_if(all, [&](const Problem& one) {
-    return one.node == label && (one.code == "refused" || one.code == "not_ready") && one.text.contains(remedy);
+    return one.node == label && (one.is(ProblemCode::kRefused) || one.is(ProblemCode::kNotReady)) &&
+           one.text.contains(remedy);
   });
 }
 
@@ -205,15 +219,17 @@ void add_backlog(Problem& problem, const std::vector<BackendStatus>& backends) {
 }  // namespace
 
 Problems ranked(Problems problems) {
-  Problems pages, tickets;
+  std::multimap<std::pair<bool, bool>, Problem> by_rank;
   for (Problem& problem : problems) {
-    const ProblemKind& kind = problem_kind(problem.code);
+    const ProblemKind& kind = find_problem_kind(problem.code);
     if (problem.severity.empty()) problem.severity = kind.severity;
     if (problem.next.empty()) problem.next = kind.next;
-    (problem.severity == "page" ? pages : tickets).push_back(std::move(problem));
+    const std::pair rank(problem.severity != ProblemKind::kPage, problem.is(ProblemCode::kWorkerFailing));
+    by_rank.emplace(rank, std::move(problem));
   }
-  std::ranges::move(tickets, std::back_inserter(pages));
-  return pages;
+  problems.clear();
+  for (auto& [rank, problem] : by_rank) problems.push_back(std::move(problem));
+  return problems;
 }
 
 bool is_removed(const NodeStatus& node, const std::string& label) {
@@ -229,25 +245,19 @@ bool is_removed(const NodeStatus& node, const std::string& label) {
 Problems problems_of_node(const NodeStatus& node) {
   Problems all;
   const std::string& label = node.label;
-  add_text(all, "not_ready", node, node.not_ready, node.not_ready_code);
-  add_text(all, "no_pushes", node, node.takes_no_pushes, node.takes_no_pushes_code);
+  add_text(all, ProblemCode::kNotReady, node, node.not_ready, node.not_ready_code);
+  add_text(all, ProblemCode::kNoPushes, node, node.takes_no_pushes, node.takes_no_pushes_code);
   for (const FencedShard& shard : node.fenced)
-    all.push_back({"fenced", label, fmt::format("{}:shard {}", label, shard.shard),
-                   fmt::format("shard {} is fenced: {}", shard.shard, shard.why)});
+    all.push_back(Problem::of(ProblemCode::kFenced, label, fmt::format("{}:shard {}", label, shard.shard),
+                              fmt::format("shard {} is fenced: {}", shard.shard, shard.why)));
   for (const FailingBackend& backend : node.backends)
-    all.push_back({"backend", label, backend.name,
-                   fmt::format("write-back to backend {} is delayed: {}", backend.name, backend.why)});
-  for (const std::string& why : node.foreign_backends) all.push_back({"backend", label, "backend ownership", why});
+    all.push_back(Problem::of(ProblemCode::kBackend, label, backend.name,
+                              fmt::format("write-back to backend {} is delayed: {}", backend.name, backend.why)));
   for (const RemoteStatus& remote : node.remotes) add_remote(all, remote, label);
-  add_text(all, "certificate", node, node.certificate);
-  add_text(all, "users_file", node, node.users_file);
-  add_text(all, "audit_log", node, node.audit_log);
-  add_text(all, "open_peers", node, node.open_peers);
-  for (const std::string& conflict : node.conflicts) all.push_back({"conflict", label, label, conflict});
   for (const PeerStatus& peer : node.peers) {
     const std::string& other = peer.label;
     if (const std::string& why = peer.refused; !why.empty() && !is_removed(node, other))
-      all.push_back({"refused", label, other, fmt::format("{}: {}", other, why)});
+      all.push_back(Problem::of(ProblemCode::kRefused, label, other, fmt::format("{}: {}", other, why)));
   }
   add_shards(all, node.groups.without_leader);
   add_lost(all, node.repair);
@@ -264,7 +274,7 @@ Problems problems_of(const ClusterStatus& status) {
   // A node outside the ring takes no pushes, however well the cluster works.
   for (const NodeStatus& node : status.nodes)
     if (node.leaves || is_guest(node, status.nodes))
-      std::erase_if(all, [&](const Problem& one) { return one.code == "no_pushes" && one.node == node.label; });
+      std::erase_if(all, [&](const Problem& one) { return one.is(ProblemCode::kNoPushes) && one.node == node.label; });
   for (const Problem& symptom : symptoms_of(status.traffic)) {
     std::erase_if(all, same_as(symptom));  // one node's share of it
     all.push_back(symptom);
@@ -276,7 +286,7 @@ Problems problems_of(const ClusterStatus& status) {
     if (const auto seen = std::ranges::find_if(views, same_as(problem)); seen != views.end())
       keep_earlier(problem.since, seen->since);
     if (!problem.since) problem.since = status.at;
-    if (problem.code == "backend") add_backlog(problem, status.backends);
+    if (problem.is(ProblemCode::kBackend)) add_backlog(problem, status.backends);
   }
   explain_quorum_loss(all, status);
   for (const NodeStatus& node : status.nodes)

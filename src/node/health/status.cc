@@ -4,40 +4,48 @@
 
 #include "consensus/group/node.h"
 #include "consensus/group/system_state.h"
-#include "src/node/peers/ask_nodes.h"
-#include "src/node/peers/fleet.h"
-#include "src/node/health/cluster_status.h"
-#include "src/node/health/node_status.h"
-#include "src/node/health/swarm.h"
 #include "src/api/admin.h"
 #include "src/api/binder.h"
 #include "src/net/deadline.h"
+#include "src/node/backup/service.h"
+#include "src/node/health/cluster_status.h"
+#include "src/node/health/node_status.h"
+#include "src/node/health/swarm.h"
+#include "src/node/peers/agents.h"
+#include "src/node/tracker/agents.h"
 
 namespace kraken::admin {
 namespace {
 
 net::Task<ClusterStatus> look(const StatusDeps& deps) {
-  const std::vector<StatusMember> members = deps.members();
-  const Question question{.timeout = std::chrono::seconds(1), .with_leaving = true};
-  KR_CO_TRY(auto answers, co_await ask_nodes(deps, api::kStatus.node(), ready(node_status(deps)), question));
+  const std::vector<peers::Member> members = deps.nodes->members();
+  const peers::Broadcast question{.timeout = std::chrono::seconds(1), .with_leaving = true};
+  KR_CO_TRY(auto answers,
+            co_await deps.nodes->call_all(api::kStatus.node(), peers::ready(node_status(deps)), question));
   const auto rollout = answers.values.empty() ? std::nullopt : std::optional(answers.values.front().rollout);
   std::vector<NodeStatus> nodes;
-  for (const StatusMember& member : members) {
+  for (const peers::Member& member : members) {
     if (const auto at = std::ranges::find(answers.labels, member.label); at != answers.labels.end()) {
       nodes.push_back(std::move(answers.values.begin()[at - answers.labels.begin()]));
       nodes.back().leaves = member.leaves;
     } else if (!member.leaves || !deps.may_be_gone(member.label)) {
-      nodes.push_back({.label = member.label, .host = member.host, .error = answers.errors[member.label].detail, .weight = member.weight, .leaves = member.leaves});
+      nodes.push_back({.label = member.label,
+                       .host = member.host,
+                       .error = answers.errors[member.label].detail,
+                       .weight = member.weight,
+                       .leaves = member.leaves});
     }
   }
   const auto ring = deps.groups->ring();
   const auto active = static_cast<std::size_t>(std::ranges::count_if(ring->nodes, &group::RingNode::active));
-  ClusterStatus out = cluster_status(std::move(nodes), ring->epoch == 0 ? members.size() : active, deps.max_replica, system_clock().wall());
+  ClusterStatus out = cluster_status(std::move(nodes), ring->epoch == 0 ? members.size() : active, deps.max_replica,
+                                     system_clock().wall());
   out.asked = deps.self;
-  if (deps.backup) out.backup = RawJson{deps.backup()};
+  out.backup = RawJson{deps.backup->status()};
   out.rollout = rollout;
   if (rollout && rollout->version < rollout->next && rollout->next == group::kKnownVersion) {
-    const auto checked = co_await net::with_deadline(std::chrono::seconds(1), check_agents_for_rollout(deps), "the list of agents");
+    const auto checked = co_await net::with_deadline(std::chrono::seconds(1),
+                                                     deps.fleet->check_for_rollout(*deps.groups), "the list of agents");
     if (!checked) out.rollout->waits_for.push_back(checked.error().detail);
   }
   co_return out;
@@ -56,6 +64,14 @@ net::Task<ClusterStatus> whole_status(bool is_brief, const StatusDeps& deps) {
 }
 
 }  // namespace
+
+std::vector<AgentSeen> agents_seen(const StatusDeps& deps) {
+  std::vector<AgentSeen> seen;
+  for (tracker::Agents::Agent& agent : deps.agents->list())
+    seen.push_back({std::move(agent.name), std::move(agent.address), std::move(agent.problem), agent.heard, agent.port,
+                    std::move(agent.health), std::move(agent.identity)});
+  return seen;
+}
 
 void add_status_routes(http::Router& router, const StatusDeps& deps) {
   const api::Binder serve(router, std::cref(deps));

@@ -7,7 +7,7 @@
 #include "src/api/uber.h"
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"
-#include "src/node/peers/ask_nodes.h"
+#include "src/node/peers/agents.h"
 
 namespace kraken::admin {
 namespace {
@@ -37,13 +37,14 @@ Result<json> host_of(const std::string& name, const std::string& answer) try {
 }  // namespace
 
 net::Task<SwarmLook> look_here(const StatusDeps& deps) {
-  std::vector<AgentSeen> agents = deps.agents();
+  std::vector<AgentSeen> agents = agents_seen(deps);
   SwarmLook look{.agents = agents.size()};
   agents.resize(std::min(agents.size(), kAskedMax));
   std::vector<net::Task<std::string>> questions;
   for (const AgentSeen& agent : agents)
     questions.push_back(net::with_deadline(
-        kPatience, fetch_from_agent(*deps.client, agent, api::Request(api::kAgentApi.swarm), kAnswerBytesMax)));
+        kPatience,
+        deps.fleet->fetch({agent.address, agent.port}, api::Request(api::kAgentApi.swarm), kAnswerBytesMax)));
   const auto bodies = co_await net::parallel(std::move(questions), kAskedMax);
   for (std::size_t i = 0; i < agents.size(); ++i) {
     if (const auto host = host_of(agents[i].name, bodies[i].value_or(""))) {
@@ -56,7 +57,8 @@ net::Task<SwarmLook> look_here(const StatusDeps& deps) {
 }
 
 net::Task<SwarmLook> look_everywhere(const StatusDeps& deps) {
-  KR_CO_TRY(auto answers, co_await ask_nodes(deps, api::kStatus.node_swarm(), look_here(deps), {.with_leaving = true}));
+  KR_CO_TRY(auto answers,
+            co_await deps.nodes->call_all(api::kStatus.node_swarm(), look_here(deps), {.with_leaving = true}));
   SwarmLook look{.unanswered = answers.unanswered()};
   for (SwarmLook& node : answers.values) {
     look.agents += node.agents;

@@ -20,11 +20,13 @@ std::string failure_text(const Outcomes& outcomes, std::string_view what) {
 Problems symptoms_of(const Traffic& traffic) {
   Problems all;
   if (traffic.pulls.keeps_failing())
-    all.push_back({"pulls_failing", "", "pulls", failure_text(traffic.pulls, "pull requests")});
+    all.push_back(Problem::of(ProblemCode::kPullsFailing, "", "pulls", failure_text(traffic.pulls, "pull requests")));
   if (traffic.pushes.keeps_failing())
-    all.push_back({"pushes_failing", "", "pushes", failure_text(traffic.pushes, "push requests")});
+    all.push_back(
+        Problem::of(ProblemCode::kPushesFailing, "", "pushes", failure_text(traffic.pushes, "push requests")));
   if (traffic.peers.keeps_failing() && traffic.peers.failed > traffic.peers.ok)
-    all.push_back({"peers_failing", "", "handshakes", failure_text(traffic.peers, "handshakes between agents")});
+    all.push_back(Problem::of(ProblemCode::kPeersFailing, "", "handshakes",
+                              failure_text(traffic.peers, "handshakes between agents")));
   return all;
 }
 
@@ -44,8 +46,8 @@ Traffic assess_traffic(const std::string& label, const Traffic& own, const std::
   std::ranges::move(symptoms_of(all), std::back_inserter(problems));
   // Otherwise the rest of the fleet would hide them.
   if (failing.failed > 0 && all.pulls.are_failures_rare())
-    problems.push_back(
-        {"host_failing", "", *failing.hosts.begin(), failure_text(failing, "pull requests of a few hosts")});
+    problems.push_back(Problem::of(ProblemCode::kHostFailing, "", *failing.hosts.begin(),
+                                   failure_text(failing, "pull requests of a few hosts")));
   return all;
 }
 
@@ -72,11 +74,11 @@ std::optional<Problem> blocked_peers(const std::vector<AgentSeen>& agents,
       for (auto [at, end] = running.equal_range(peer.address); at != end; ++at) {
         const auto [heard, uptime] = at->second;
         if (heard >= lasted || std::min(lasted, uptime + heard) < kBlockedSecondsMin) continue;
-        return Problem{
-            "peers_failing", "", "connections",
+        return Problem::of(
+            ProblemCode::kPeersFailing, "", "connections",
             fmt::format("agents download from the nodes because they reach no peer: {} cannot connect to the "
                         "running agent at {} ({}); allow TCP port {} between the hosts",
-                        agent.name, peer.address, peer.error, peer.port)};
+                        agent.name, peer.address, peer.error, peer.port));
       }
     }
   }

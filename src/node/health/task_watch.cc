@@ -2,6 +2,7 @@
 
 #include "consensus/group/node.h"
 #include "src/node/metadata/client.h"
+#include "src/node/upkeep/write_back.h"
 
 namespace kraken::admin {
 
@@ -28,7 +29,8 @@ net::Task<void> TaskWatch::check(const StatusDeps& deps) {
         backlog.oldest = std::max(backlog.oldest, page.now - due + (now - clock.first_seen));
       };
       count(found.by_kind[std::string(metadata::state::name(task.row.kind))]);
-      if (const std::string backend = deps.backend_of(task.row); !backend.empty()) count(found.by_backend[backend]);
+      const std::string backend = deps.write_back != nullptr ? deps.write_back->backend_of(task.row) : "";
+      if (!backend.empty()) count(found.by_backend[backend]);
     }
     KR_CO_CHECK(co_await net::yield());  // a local read never suspends, and clients share this loop
   }

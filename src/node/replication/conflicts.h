@@ -1,41 +1,18 @@
 #pragma once
-// The latest tags that two clusters took pushes of at once, for `kraken status`: somebody's push was replaced, and has
-// to hear of it. Threads: any.
+// Reports the tags that two clusters accepted at once, because somebody's push was replaced. Threads: any.
 
-#include <deque>
-#include <mutex>
 #include <string>
-#include <vector>
 
-#include "src/base/clock.h"
+#include "src/base/problems.h"
 
 namespace kraken::remotes {
 
 class Conflicts {
  public:
-  void add(std::string words) {
-    const std::scoped_lock lock(mutex_);
-    latest_.push_front({.words = std::move(words), .at = system_clock().monotonic()});
-    if (latest_.size() > kShownMax) latest_.pop_back();
-  }
-  /// Of the last hour, the latest first.
-  std::vector<std::string> latest() const {
-    const std::scoped_lock lock(mutex_);
-    std::vector<std::string> words;
-    for (const Conflict& one : latest_)
-      if (system_clock().monotonic() - one.at < kShownFor) words.push_back(one.words);
-    return words;
-  }
+  void add(const std::string& text) { problems_.raise(text, text, std::chrono::hours(1)); }
 
  private:
-  static constexpr std::size_t kShownMax = 10;
-  static constexpr Duration kShownFor = std::chrono::hours(1);
-  struct Conflict {
-    std::string words;
-    MonotonicTime at{};
-  };
-  mutable std::mutex mutex_;
-  std::deque<Conflict> latest_;
+  ProblemReporter problems_{ProblemCode::kConflict};
 };
 
 }  // namespace kraken::remotes
