@@ -6,12 +6,11 @@
 #include <string>
 #include <vector>
 
+#include "config/fields_fwd.h"
 #include "src/base/clock.h"
 #include "src/base/error.h"
 
 namespace kraken::config {
-
-struct Tree;
 
 /// Rules add up: none takes away what another gives.
 struct AccessRule {
@@ -70,8 +69,7 @@ bool has_pattern_admin(const std::vector<AccessRule>& rules);
 
 /// kInvalidArgument: which of its words is none.
 Result<> check(const AccessRule& rule);
-/// kInvalidArgument names the rule's line and what is wrong: a rule that is misread gives or takes a right.
-Result<std::vector<AccessRule>> access_rules_of(const Tree& tree);
-Tree tree_of(const std::vector<AccessRule>& rules);
+Fields fields(AccessRule& rule);
+Binding binding_of(std::vector<AccessRule>& rules);
 
 }  // namespace kraken::config

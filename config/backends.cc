@@ -3,389 +3,184 @@
 #include <algorithm>
 #include <array>
 
+#include "config/as.h"
 #include "config/expression.h"
-#include "config/host_list.h"
 #include "config/plaintext.h"
 #include "config/text.h"
-#include "config/tree.h"
-#include "config/values.h"
 
 namespace kraken::config {
 namespace {
 
 constexpr std::string_view kNoop = "__noop__";
-/// Stock's settings of how its client does what ours does by itself.
-constexpr std::array<std::string_view, 11> kKeysWithoutMeaning{"aws",
-                                                               "download_part_size",
-                                                               "security.enableHTTPFallback",
-                                                               "list_max_keys",
-                                                               "buffer_guard",
-                                                               "download_backoff",
-                                                               "list_concurrency",
-                                                               "webhdfs.buffer_size",
-                                                               "webhdfs.buffer_guard",
-                                                               "location",
-                                                               "upload_url"};
-constexpr std::uint32_t kCountMax = 100;
-constexpr std::uint32_t kConcurrencyMax = 256;  // of one host, the HTTP client's
-constexpr std::array<std::string_view, 3> kNamePaths{"docker_tag", "sharded_docker_blob", "identity"};
+/// With these, Uber Kraken tunes what our clients do by themselves.
+constexpr auto kKeysWithoutMeaning = std::to_array<std::string_view>(
+    {"aws", "download_part_size", "security.enableHTTPFallback", "list_max_keys", "buffer_guard", "download_backoff",
+     "list_concurrency", "webhdfs.buffer_size", "webhdfs.buffer_guard", "location", "upload_url"});
+constexpr std::uint32_t kConcurrencyMax = 256;  // The HTTP client opens no more connections to one host.
 
-Result<> read(const std::string& text, std::string& out) {
-  out = text;
-  return {};
-}
-Result<> read(const std::string& text, Secret& out) { return read(text, out.text); }
-Result<> read(const std::string& text, bool& out) {
-  KR_TRY(out, parse_boolean(text));
-  return {};
-}
-Result<> read(const std::string& text, Duration& out) {
-  KR_TRY(out, parse_duration(text));
-  return {};
-}
-Result<> read(const std::string& text, std::uint64_t& bytes) {
-  KR_TRY(bytes, parse_bytes(text));
-  return {};
-}
-Result<> read(const std::string& text, std::optional<bool>& out) {
-  KR_TRY(out, parse_boolean(text));
-  return {};
-}
-Result<> read(const std::string& text, std::uint32_t& count) {
-  KR_TRY(const std::uint64_t value, parse_integer(text));
-  if (value > kCountMax) return fail(Code::kInvalidArgument, "\"{}\" exceeds the maximum of {}", text, kCountMax);
-  count = static_cast<std::uint32_t>(value);
-  return {};
-}
-/// One side of a shadow; its reader is below.
-Result<> read(const Tree& tree, Backend& side);
-/// One value, but where the member has several.
-template <class Member>
-Result<> read(const Tree& tree, Member& out) {
-  if (tree.kind != Tree::Kind::kScalar) return fail(Code::kInvalidArgument, "expected a single value");
-  return read(tree.scalar, out);
-}
-/// A list, or one value with commas: a variable of the environment may name several.
-Result<> read(const Tree& tree, std::vector<std::string>& out) {
-  if (tree.kind == Tree::Kind::kScalar) {
-    constexpr const char* kBetween = ", ";
-    const std::string& text = tree.scalar;
-    for (std::size_t end = 0, at = 0; (at = text.find_first_not_of(kBetween, end)) != std::string::npos;) {
-      end = std::min(text.find_first_of(kBetween, at), text.size());
-      out.push_back(text.substr(at, end - at));
-    }
-    return {};
-  }
-  if (tree.kind != Tree::Kind::kList) return fail(Code::kInvalidArgument, "expected a list");
-  for (const Tree& item : tree.list) KR_CHECK(read(item, out.emplace_back()));
-  return {};
-}
-Result<> read(const Tree& tree, std::vector<NamedFile>& out) {
-  if (tree.kind != Tree::Kind::kList) return fail(Code::kInvalidArgument, "expected a list");
-  for (const Tree& item : tree.list) {
-    const Tree* const path = item.find("path");
-    if (path == nullptr) return fail(Code::kInvalidArgument, "expected a list of {{path: file}}");
-    KR_CHECK(read(*path, out.emplace_back().path));
-  }
-  return {};
-}
-
-Tree written(const std::string& value) { return Tree::text(value); }
-Tree written(const Secret& value) { return Tree::text(value.text.empty() ? "" : "***"); }
-Tree written(bool value) { return Tree::text(value ? "true" : "false"); }
-Tree written(std::uint64_t bytes) { return Tree::text(format_bytes(bytes)); }
-Tree written(std::uint32_t count) { return Tree::text(std::to_string(count)); }
-Tree written(Duration value) { return Tree::text(format_duration(value)); }
-Tree written(const std::vector<std::string>& values) { return Tree::texts(values); }
-Tree written(const std::vector<NamedFile>& files) {
-  Tree tree;
-  tree.kind = Tree::Kind::kList;
-  for (const NamedFile& file : files) tree.list.emplace_back().at_path("path") = Tree::text(file.path);
-  return tree;
-}
-/// What an entry has below `backend`.
-Tree written(const Backend& backend);
-
-/// Collects an entry's values and its errors.
-class Reader {
- public:
-  explicit Reader(const Tree& entry) : entry_(entry) {}
-
-  /// The entry is what others have below `backend`.
-  Result<Backend> read_side() {
-    read_backend(entry_);
-    return finish();
-  }
-
-  Result<Backend> read_entry() {
-    for (const auto& [key, value] : entry_.map) {
-      if (key == "namespace") {
-        out_.names = value.scalar;
-      } else if (key == "name") {
-        if (value.kind != Tree::Kind::kNull) read_key(key, value, out_.name);
-      } else if (key == "durable") {
-        read_key(key, value, out_.durable);
-      } else if (key == "must_ready") {
-        read_key(key, value, out_.must_ready);
-      } else if (key == "plaintext") {
-        read_key(key, value, out_.plaintext);
-      } else if (key == "delete") {
-        read_delete(value);
-      } else if (key == "tls") {
-        read_tls(value);
-      } else if (key == "concurrency") {
-        read_concurrency(value);
-      } else if (key == "download_concurrency") {
-        read_download_concurrency(value);
-      } else if (key == "allow_redirect") {
-        read_allowed(value);
-      } else if (key == "bandwidth") {
-        read_bandwidth(value);
-      } else if (key == "backend") {
-        read_backend(value);
-      } else {
-        wrong(value,
-              fmt::format("has the unknown key \"{}\"; valid keys are namespace, backend, name, durable, delete, "
-                          "must_ready, tls, plaintext, concurrency, download_concurrency, bandwidth and "
-                          "allow_redirect",
-                          key));
-      }
-    }
-    check_names();
-    check_tls();
-    if (out_.type.empty()) wrong(entry_, "has no backend type; add one, such as `backend: {testfs: {addr: ..}}`");
-    if (const auto safe = check_plaintext(out_); !safe) wrong(entry_, safe.error().detail);
-    return finish();
-  }
-
- private:
-  static bool is_section(const Tree& tree) { return tree.kind == Tree::Kind::kMap || tree.kind == Tree::Kind::kNull; }
-
-  void wrong(const Tree& at, const std::string& what) {
-    errors_.push_back(fmt::format("{}: backend entry {}", at.where(), what));
-  }
-
-  Result<Backend> finish() {
-    if (!errors_.empty()) return fail(Code::kInvalidArgument, "{}", fmt::join(errors_, "; "));
-    return std::move(out_);
-  }
-
-  template <class Member>
-  void read_key(std::string_view key, const Tree& value, Member& member) {
-    const Result<> done = read(value, member);
-    if (!done) wrong(value, fmt::format("has an invalid {}: {}", key, done.error().detail));
-  }
-
-  void check_names() {
-    if (out_.names.empty()) return wrong(entry_, "has no `namespace`; use `.*` to match all repositories");
-    const auto valid = check_syntax(out_.names);
-    if (!valid) wrong(entry_, "has an invalid namespace: " + valid.error().detail);
-  }
-
-  void read_delete(const Tree& value) {
-    const std::string word = lower_case(value.scalar);
-    out_.deletes = word != "never";
-    out_.purges = word == "all";
-    if (word == "never" || word == "tags" || word == "all") return;
-    wrong(value, fmt::format("has `delete: {}`; use `never` to delete nothing from the backend, `tags` to delete tags, "
-                             "or `all` to delete garbage-collected blobs too",
-                             value.scalar));
-  }
-
-  void read_tls(const Tree& tls) {
-    for (const auto& [key, value] : tls.map) {
-      std::string* const out = key == "ca"     ? &out_.tls.ca
-                               : key == "cert" ? &out_.tls.cert
-                               : key == "key"  ? &out_.tls.key
-                                               : nullptr;
-      if (out == nullptr || value.kind != Tree::Kind::kScalar) {
-        wrong(value,
-              fmt::format("has the invalid tls key \"{}\"; tls takes the file paths `ca`, `cert` and `key`", key));
-      } else {
-        *out = value.scalar;
-      }
-    }
-    if (tls.kind != Tree::Kind::kMap)
-      wrong(tls, "has an invalid `tls`; expected a map of the file paths `ca`, `cert` and `key`");
-  }
-  void check_tls() {
-    if (out_.tls == Backend::Tls()) return;
-    if (!out_.tls.key.empty() && out_.tls.cert.empty()) wrong(entry_, "sets tls.key without tls.cert");
-    const auto* const registry = std::get_if<RegistryBackend>(&out_.settings);
-    if (registry != nullptr && !registry->certificate.empty() && !out_.tls.cert.empty())
-      wrong(entry_, "sets a certificate in both `tls` and `security.tls.client`; remove one");
-    if (out_.type == "testfs") wrong(entry_, "sets `tls`, but the testfs backend does not use TLS; remove it");
-  }
-
-  /// Uber Kraken has no upper limit, and to it 0 means the default.
-  void read_download_concurrency(const Tree& value) {
-    const auto count = parse_integer(value.scalar);
-    if (!count) return wrong(value, "has an invalid download_concurrency: " + count.error().detail);
-    if (*count > 0)
-      out_.download_concurrency = static_cast<std::uint32_t>(std::min<std::uint64_t>(*count, kConcurrencyMax));
-  }
-
-  void read_concurrency(const Tree& value) {
-    const auto count = parse_integer(value.scalar);
-    if (count && *count >= 1 && *count <= kConcurrencyMax) {
-      out_.concurrency = static_cast<std::uint32_t>(*count);
-    } else {
-      wrong(value, fmt::format("has the invalid concurrency \"{}\"; use a number from 1 to {}", value.scalar,
-                               kConcurrencyMax));
-    }
-  }
-
-  void read_allowed(const Tree& value) {
-    const auto done = read(value, out_.allow_redirect);
-    const auto list = HostList::parse(out_.allow_redirect);
-    if (!done || !list)
-      wrong(value, fmt::format("has an invalid allow_redirect: {}", (done ? list.error() : done.error()).detail));
-  }
-
-  void read_bandwidth(const Tree& bandwidth) {
-    bool is_on = true;
-    if (!is_section(bandwidth)) wrong(bandwidth, "needs a map for `bandwidth`, such as {egress_bits_per_sec: 1Gbit}");
-    for (const auto& [key, value] : bandwidth.map) {
-      Result<> done;
-      if (key == "enable" || key == "enabled") {  // Uber Kraken's manual has both
-        done = read(value, is_on);
-      } else if (key == "egress_bits_per_sec") {
-        done = read_bits(value, out_.bandwidth.egress_bits_per_sec);
-      } else if (key == "ingress_bits_per_sec") {
-        done = read_bits(value, out_.bandwidth.ingress_bits_per_sec);
-      } else if (key == "token_size") {
-        out_.ignored.push_back(fmt::format("{}: token_size is ignored", value.where()));
-      } else {
-        wrong(value, fmt::format("has the unknown bandwidth key \"{}\"", key));
-      }
-      if (!done) wrong(value, fmt::format("has an invalid {}: {}", key, done.error().detail));
-    }
-    if (is_on && !bandwidth.map.empty() && out_.bandwidth == Backend::Bandwidth())
-      out_.ignored.push_back(
-          fmt::format("{}: bandwidth.enable has no effect without egress_bits_per_sec or ingress_bits_per_sec; Uber "
-                      "Kraken's default limits do not apply",
-                      bandwidth.where()));
-    if (!is_on) out_.bandwidth = {};
-  }
-  static Result<> read_bits(const Tree& tree, std::uint64_t& bits) {
-    KR_TRY(bits, parse_bits(tree.scalar));
-    return {};
-  }
-
-  void read_backend(const Tree& backend) {
-    const Tree* name_path = backend.find("name_path");  // here or among the settings
-    for (const auto& [key, value] : backend.map) {
-      if (key == "name_path") continue;
-      if (!out_.type.empty())
-        return wrong(backend, fmt::format("has two backend types, {} and {}; remove one", out_.type, key));
-      out_.type = key;
-      read_type(value, name_path);
-    }
-  }
-
-  void read_type(const Tree& tree, const Tree* name_path) {
-    using Read = void (Reader::*)(const Tree&, const Tree*);
-    static constexpr std::pair<std::string_view, Read> kTypes[] = {
-        {"gcs", &Reader::read_settings<GcsBackend>},
-        {"hdfs", &Reader::read_settings<HdfsBackend>},
-        {"http", &Reader::read_settings<HttpBackend>},
-        {"huggingface", &Reader::read_settings<HuggingFaceBackend>},
-        {"redis_blob", &Reader::read_settings<RedisBackend>},
-        {"redis_tag", &Reader::read_settings<RedisBackend>},
-        {"registry_blob", &Reader::read_settings<RegistryBackend>},
-        {"registry_tag", &Reader::read_settings<RegistryBackend>},
-        {"s3", &Reader::read_settings<S3Backend>},
-        {"shadow", &Reader::read_settings<ShadowBackend>},
-        {"sql", &Reader::read_settings<SqlBackend>},
-        {"testfs", &Reader::read_settings<TestFsBackend>},
-    };
-    for (const auto& [type, reader] : kTypes)
-      if (type == out_.type) return (this->*reader)(tree, name_path);
-    if (out_.type != kNoop)
-      wrong(tree, fmt::format("has the unknown backend type \"{}\"; see docs/guides/backends.md", out_.type));
-  }
-
-  template <class Settings>
-  void read_settings(const Tree& tree, const Tree* name_path) {
-    auto read = settings<Settings>(tree, name_path);
-    BackendCheck checked = check(read, out_.type);
-    for (const std::string& what : checked.wrong) wrong(tree, what);
-    if (out_.name.empty()) out_.name = std::move(checked.name);
-    if constexpr (std::is_same_v<Settings, ShadowBackend>)
-      for (const Backend& side : read.sides) std::ranges::copy(side.ignored, std::back_inserter(out_.ignored));
-    out_.settings = std::move(read);
-    if (!out_.keeps_blobs() && !out_.keeps_tags())
-      wrong(tree,
-            fmt::format("would store nothing: type {} does not support name_path {}", out_.type, out_.name_path()));
-  }
-
-  template <class Settings>
-  Settings settings(const Tree& tree, const Tree* name_path) {
-    Settings out;
-    if (!is_section(tree)) wrong(tree, fmt::format("needs a map of settings below {}", out_.type));
-    take("", tree, out);
-    if constexpr (requires { out.name_path; }) {
-      if (name_path != nullptr) out.name_path = name_path->scalar;
-      if (!out.name_path.empty() && std::ranges::find(kNamePaths, out.name_path) == kNamePaths.end())
-        wrong(tree, fmt::format("has the invalid name_path \"{}\"; use one of {}", out.name_path,
-                                fmt::join(kNamePaths, ", ")));
-    }
-    return out;
-  }
-
-  template <class Settings>
-  void take(const std::string& prefix, const Tree& tree, Settings& out) {
-    for (const auto& [key, value] : tree.map) {
-      const std::string path = prefix + key;
-      if (value.kind == Tree::Kind::kNull) continue;  // leaves the default
-      if (path == "download_concurrency") {           // where Uber Kraken has it
-        read_download_concurrency(value);
-        continue;
-      }
-      if (path == "plaintext") {  // beside the password
-        read_key(path, value, out_.plaintext);
-        continue;
-      }
-      if (std::ranges::find(kKeysWithoutMeaning, path) != kKeysWithoutMeaning.end()) {
-        out_.ignored.push_back(fmt::format("{}: {} of the {} backend is ignored", value.where(), path, out_.type));
-        continue;
-      }
-      bool is_known = false;
-      const Tree& from = value;
-      fields(out, [&](std::string_view field, auto& member) {
-        if (field != path) return;
-        is_known = true;
-        read_key(field, from, member);
-      });
-      if (!is_known && value.kind == Tree::Kind::kMap) {
-        take(path + ".", value, out);
-        continue;
-      }
-      if (!is_known) wrong(value, fmt::format("has the unknown key \"{}\" for type {}", path, out_.type));
-    }
-  }
-
-  const Tree& entry_;
-  Backend out_;
-  std::vector<std::string> errors_;
+struct BackendType {
+  std::string_view key;
+  std::string_view name;  // The schema and the reference use it for the settings.
+  decltype(Backend::settings) defaults;
+  std::string_view help;
 };
 
-Result<> read(const Tree& tree, Backend& side) {
-  KR_TRY(side, Reader(tree).read_side());
+const std::vector<BackendType>& backend_types() {
+  static const std::vector<BackendType> types{
+      {"gcs", "gcs_backend", GcsBackend(), "Google Cloud Storage."},
+      {"hdfs", "hdfs_backend", HdfsBackend(), "HDFS."},
+      {"http", "http_backend", HttpBackend(), "Blobs from a web server."},
+      {"huggingface", "huggingface_backend", HuggingFaceBackend(), "A model hub as an upstream."},
+      {"redis_blob", "redis_backend", RedisBackend(), "Blobs in Redis."},
+      {"redis_tag", "redis_backend", RedisBackend(), "Tags in Redis."},
+      {"registry_blob", "registry_backend", RegistryBackend(), "A registry as an upstream for blobs and tags."},
+      {"registry_tag", "registry_backend", RegistryBackend(), "A registry as an upstream for tags."},
+      {"s3", "s3_backend", S3Backend(), "S3, or a compatible service."},
+      {"shadow", "shadow_backend", ShadowBackend(), "Two backends, while content moves between them."},
+      {"sql", "sql_backend", SqlBackend(), "Tags in MySQL or SQLite."},
+      {"testfs", "testfs_backend", TestFsBackend(), "The development server `kraken testfs`."},
+  };
+  return types;
+}
+
+/// Uber Kraken has no upper limit, and to it 0 means the default.
+Field download_concurrency_field(Backend& entry) {
+  const auto store = [&entry](std::uint64_t count) {
+    if (count > 0)
+      entry.download_concurrency = static_cast<std::uint32_t>(std::min<std::uint64_t>(count, kConcurrencyMax));
+  };
+  return {"download_concurrency", as::quantity(Kind::kInteger, {}, entry.download_concurrency.value_or(0), store),
+          "Connections for one large blob. The default is 16, or 1 if `concurrency` is below 8."};
+}
+
+/// Returns the keys of the entry's type, and those that may stand among the settings of any type.
+Fields settings_fields(Backend& entry) {
+  const auto of_type = [](auto& settings) -> Fields {
+    if constexpr (requires { fields(settings); }) return fields(settings);
+    return {};
+  };
+  Fields declared = std::visit(of_type, entry.settings);
+  for (Field& field : declared) field.binding.is_printed = true;
+  declared.push_back(plaintext_field(entry.plaintext));
+  declared.push_back(download_concurrency_field(entry));
+  declared.back().binding.is_printed = false;  // The entry prints it.
+  for (const std::string_view key : kKeysWithoutMeaning) {
+    const auto warn = [&entry, key](const Tree& at) {
+      entry.ignored.push_back(fmt::format("{}: {} of the {} backend is ignored", at.where(), key, entry.type));
+    };
+    declared.push_back({key, as::ignored(warn), ""});
+  }
+  return declared;
+}
+
+/// Describes the keys below `backend`.
+Fields type_fields() {
+  Fields declared;
+  for (const BackendType& type : backend_types()) {
+    const auto keys = [&type] {
+      Backend sample;
+      sample.settings = type.defaults;
+      return describe_fields(settings_fields(sample));
+    };
+    declared.push_back({type.key, {.shape = {.keys = keys, .name = type.name, .takes_null = true}}, type.help});
+  }
+  declared.push_back({kNoop, {.shape = {.kind = Kind::kAny}}, "No backend: the content stays in the cluster."});
+  declared.push_back({"name_path", {.shape = {.kind = Kind::kAny}}, "Replaces the `name_path` among the settings."});
+  return declared;
+}
+
+/// Validates the settings that were read from `tree`, and completes the entry from them.
+void finish_settings(Backend& entry, const Tree& tree, const ErrorScope& scope) {
+  const auto of_type = [&entry](auto& settings) -> BackendCheck {
+    if constexpr (requires { check(settings, entry.type); }) return check(settings, entry.type);
+    return {};
+  };
+  BackendCheck checked = std::visit(of_type, entry.settings);
+  for (const std::string& what : checked.wrong) scope.add(tree, what);
+  if (entry.name.empty()) entry.name = std::move(checked.name);
+  if (const auto* const shadow = std::get_if<ShadowBackend>(&entry.settings))
+    for (const Backend& side : shadow->sides) std::ranges::copy(side.ignored, std::back_inserter(entry.ignored));
+  if (!entry.keeps_blobs() && !entry.keeps_tags())
+    scope.add(tree,
+              fmt::format("would store nothing: type {} does not support name_path {}", entry.type, entry.name_path()));
+}
+
+/// `name_path` is what stands beside the type, and may be null.
+void read_settings(Backend& entry, Tree tree, const Tree* name_path, const ErrorScope& scope) {
+  const auto type = std::ranges::find(backend_types(), std::string_view(entry.type), &BackendType::key);
+  if (type == backend_types().end())
+    return scope.add(tree, fmt::format("has the unknown backend type \"{}\"; see docs/guides/backends.md", entry.type));
+  entry.settings = type->defaults;
+  const Fields declared = settings_fields(entry);
+  if (tree.kind == Tree::Kind::kNull) tree.kind = Tree::Kind::kMap;
+  const bool has_name_path = std::ranges::count(declared, std::string_view("name_path"), &Field::key) > 0;
+  if (name_path != nullptr && has_name_path && tree.kind == Tree::Kind::kMap) {
+    Tree& inner = tree.at_path("name_path");
+    if (inner.kind == Tree::Kind::kNull || inner.kind == Tree::Kind::kScalar) {
+      inner = *name_path;
+      inner.kind = Tree::Kind::kScalar;
+    }
+  }
+  if (read_fields(declared, tree, scope.below(entry.type), Strictness::kSkipsNull)) finish_settings(entry, tree, scope);
+}
+
+Result<> read_type(Backend& entry, const Tree& tree, const ErrorScope& scope) {
+  if (tree.kind != Tree::Kind::kMap) return fail(Code::kInvalidArgument, "must be a map from a type to its settings");
+  const Tree* const name_path = tree.find("name_path");
+  for (const auto& [type, settings] : tree.map) {
+    if (&settings == name_path) continue;
+    if (!entry.type.empty())
+      return fail(Code::kInvalidArgument, "it has two backend types, {} and {}; remove one", entry.type, type);
+    entry.type = type;
+    if (type != kNoop) read_settings(entry, settings, name_path, scope);
+  }
   return {};
 }
 
-Tree written(const Backend& backend) {
-  Tree tree;
-  Tree& settings = backend.type.empty() ? tree : tree.at_path(backend.type);
-  settings.kind = Tree::Kind::kMap;
-  const auto print = [&settings](const auto& of_type) {
-    if constexpr (requires { fields(of_type, [](std::string_view, const auto&) {}); })
-      fields(of_type, [&](std::string_view key, const auto& member) { settings.at_path(key) = written(member); });
+Binding delete_binding(Backend& entry) {
+  const auto read = [&entry](const Tree& tree, const ErrorScope&) -> Result<> {
+    const std::string word = lower_case(tree.scalar);
+    entry.deletes = word != "never";
+    entry.purges = word == "all";
+    if (word == "never" || word == "tags" || word == "all") return {};
+    return fail(Code::kInvalidArgument,
+                "use `never` to delete nothing from the backend, `tags` to delete tags, or `all` to delete "
+                "garbage-collected blobs too, not \"{}\"",
+                tree.scalar);
   };
-  std::visit(print, backend.settings);
-  if (backend.plaintext) settings.at_path("plaintext") = written(true);
-  return tree;
+  return {.shape = {.kind = Kind::kChoice, .choices = {"tags", "all", "never"}},
+          .read = read,
+          .printed = Tree::text(entry.purges    ? "all"
+                                : entry.deletes ? "tags"
+                                                : "never"),
+          .is_set = true,
+          .is_printed = entry.purges || !entry.deletes};
+}
+
+Binding rate_binding(std::uint64_t& bits_per_second) {
+  const Binding rate = as::number(bits_per_second, {}, Kind::kBits);
+  return as::printed_if(true, as::printed_as(std::to_string(bits_per_second), rate));
+}
+
+Binding bandwidth_binding(Backend& entry) {
+  const auto is_on = std::make_shared<bool>(true);
+  const auto warn = [&entry](const Tree& at) { entry.ignored.push_back(at.where() + ": token_size is ignored"); };
+  const Binding limits = as::section({
+      {"enable", as::flag(*is_on), "Apply the limits."},
+      {"enabled", as::printed_if(false, as::flag(*is_on)), "Another name for `enable`."},
+      {"egress_bits_per_sec", rate_binding(entry.bandwidth.egress_bits_per_sec), "Upload limit; 0 is unlimited."},
+      {"ingress_bits_per_sec", rate_binding(entry.bandwidth.ingress_bits_per_sec), "Download limit; 0 is unlimited."},
+      {"token_size", as::ignored(warn), ""},
+  });
+  const auto finish = [&entry, is_on](const Tree& tree) -> Result<> {
+    if (*is_on && !tree.map.empty() && entry.bandwidth == Backend::Bandwidth())
+      entry.ignored.push_back(tree.where() +
+                              ": bandwidth.enable has no effect without egress_bits_per_sec or ingress_bits_per_sec; "
+                              "Uber Kraken's default limits do not apply");
+    if (!*is_on) entry.bandwidth = {};
+    return {};
+  };
+  return as::printed_if(entry.bandwidth != Backend::Bandwidth(), as::nullable(as::then(limits, finish)));
 }
 
 bool has_strip_prefix(const Backend& entry) {
@@ -427,55 +222,54 @@ bool Backend::keeps_tags() const {
   return !has_no_name_for_them && type != "redis_blob" && type != "http" && name_path() != "sharded_docker_blob";
 }
 
-Result<std::vector<Backend>> backends_of(const Tree& tree) {
-  if (tree.kind != Tree::Kind::kList)
-    return fail(Code::kInvalidArgument, "must be a list; begin each entry with a dash");
-  std::vector<Backend> out;
-  std::vector<std::string> errors;
-  for (const Tree& entry : tree.list) {
-    auto backend = Reader(entry).read_entry();
-    if (!backend) {
-      errors.push_back(backend.error().detail);
-    } else if (is_unreachable(*backend, out)) {
-      errors.push_back(fmt::format(
-          "{}: backend entry gets no repository, because an earlier entry matches them all; move it up, or remove it",
-          entry.where()));
-    } else {
-      out.push_back(*std::move(backend));
-    }
-  }
-  if (!errors.empty()) return fail(Code::kInvalidArgument, "is invalid at {}", fmt::join(errors, "; "));
-  return out;
+Binding type_binding(Backend& entry) {
+  Tree printed;
+  (entry.type.empty() ? printed : printed.at_path(entry.type)) = print_fields(settings_fields(entry));
+  return {.shape = {.keys = type_fields, .name = "backend_type"},
+          .read = std::bind_front(read_type, std::ref(entry)),
+          .printed = std::move(printed),
+          .is_set = !entry.type.empty()};
 }
 
-Tree tree_of(const std::vector<Backend>& backends) {
-  Tree tree;
-  tree.kind = Tree::Kind::kList;
-  for (const Backend& backend : backends) {
-    Tree entry;
-    entry.at_path("namespace") = Tree::text(backend.names);
-    if (!backend.name.empty()) entry.at_path("name") = Tree::text(backend.name);
-    if (backend.durable) entry.at_path("durable") = written(*backend.durable);
-    if (!backend.tls.ca.empty()) entry.at_path("tls.ca") = written(backend.tls.ca);
-    if (!backend.tls.cert.empty()) entry.at_path("tls.cert") = written(backend.tls.cert);
-    if (!backend.tls.key.empty()) entry.at_path("tls.key") = written(backend.tls.key);
-    if (backend.concurrency != Backend().concurrency) entry.at_path("concurrency") = written(backend.concurrency);
-    if (backend.download_concurrency) entry.at_path("download_concurrency") = written(*backend.download_concurrency);
-    if (!backend.allow_redirect.empty()) entry.at_path("allow_redirect") = written(backend.allow_redirect);
-    if (backend.must_ready) entry.at_path("must_ready") = written(true);
-    if (!backend.deletes) entry.at_path("delete") = written(std::string("never"));
-    if (backend.purges) entry.at_path("delete") = written(std::string("all"));
-    if (backend.bandwidth != Backend::Bandwidth{}) {
-      entry.at_path("bandwidth.enable") = written(true);
-      entry.at_path("bandwidth.egress_bits_per_sec") =
-          Tree::text(std::to_string(backend.bandwidth.egress_bits_per_sec));
-      entry.at_path("bandwidth.ingress_bits_per_sec") =
-          Tree::text(std::to_string(backend.bandwidth.ingress_bits_per_sec));
-    }
-    entry.at_path("backend") = written(backend);
-    tree.list.push_back(std::move(entry));
-  }
-  return tree;
+Fields fields(Backend& entry) {
+  Field plaintext = plaintext_field(entry.plaintext);
+  plaintext.binding.is_printed = false;  // It is printed among the settings, where the side of a shadow has it too.
+  return {
+      {"namespace", as::required(as::text(entry.names, check_syntax), "use `.*` to match all repositories"),
+       "Regular expression for the repositories of this entry."},
+      {"name", as::nullable(as::text(entry.name)), "Identity in the metadata. If empty, the type and address."},
+      {"durable", as::flag(entry.durable),
+       "Whether the backend may hold the only copy. The default depends on its type."},
+      tls_field(entry.tls),
+      {"concurrency",
+       as::printed_if(entry.concurrency != Backend().concurrency, as::number(entry.concurrency, {1, kConcurrencyMax})),
+       "Simultaneous transfers per node."},
+      download_concurrency_field(entry),
+      allow_redirect_field(entry.allow_redirect),
+      {"must_ready", as::flag(entry.must_ready), "Fail `/readyz` while the backend is unreachable."},
+      {"delete", delete_binding(entry), "What is deleted from the backend."},
+      {"bandwidth", bandwidth_binding(entry), "Limits for the whole cluster."},
+      {"backend", as::required(type_binding(entry), "name a type, as in `backend: {testfs: {addr: ..}}`"),
+       "One type and its settings."},
+      plaintext,
+  };
+}
+
+Result<> check_entry(Backend& entry, const std::vector<Backend>& earlier) {
+  const auto* const registry = std::get_if<RegistryBackend>(&entry.settings);
+  if (registry != nullptr && !registry->certificate.empty() && !entry.tls.cert.empty())
+    return fail(Code::kInvalidArgument, "sets a certificate in both `tls` and `security.tls.client`; remove one");
+  if (entry.type == "testfs" && entry.tls != Backend::Tls())
+    return fail(Code::kInvalidArgument, "sets `tls`, but the testfs backend does not use TLS; remove it");
+  KR_CHECK(check_plaintext(entry));
+  if (!is_unreachable(entry, earlier)) return {};
+  return fail(Code::kInvalidArgument,
+              "gets no repository, because an earlier entry matches them all; move it up, or remove it");
+}
+
+Binding binding_of(std::vector<Backend>& entries) {
+  return as::entries(entries,
+                     {.name = "backend_entry", .subject = "backend entry", .declare = fields, .check = check_entry});
 }
 
 }  // namespace kraken::config

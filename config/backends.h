@@ -23,8 +23,6 @@
 
 namespace kraken::config {
 
-struct Tree;
-
 struct Backend {
   std::string names;  // YAML: namespace. A regular expression; what it finds anywhere in a name belongs to this entry
   std::string type;   // the key below `backend`
@@ -61,8 +59,11 @@ struct Backend {
   bool keeps_tags() const;
 };
 
-/// kInvalidArgument names every error, with its file and line.
-Result<std::vector<Backend>> backends_of(const Tree& tree);
-Tree tree_of(const std::vector<Backend>& backends);
+Fields fields(Backend& entry);
+/// Checks what spans several keys of an entry, or several entries. The error continues the words "backend entry".
+Result<> check_entry(Backend& entry, const std::vector<Backend>& earlier);
+/// Binds what an entry has below `backend`: a type and its settings.
+Binding type_binding(Backend& entry);
+Binding binding_of(std::vector<Backend>& entries);
 
 }  // namespace kraken::config

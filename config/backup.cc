@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "config/as.h"
 #include "config/config.h"
 #include "config/cron.h"
-#include "config/tree.h"
 
 namespace kraken::config {
 namespace {
@@ -30,27 +30,48 @@ bool uses_root(const Backend& backend, const std::string& root) {
   return storage_root(backend) == root;
 }
 
-}  // namespace
-
-Result<BackupLocation> backup_location_of(const Tree& tree) {
-  if (tree.kind == Tree::Kind::kScalar) return BackupLocation{.directory = normal_directory(tree.scalar)};
-  if (tree.find("backend") == nullptr)
-    return fail(Code::kInvalidArgument, "must be a directory, or a map such as {{backend: {{s3: {{bucket: NAME}}}}}}");
-  Tree entries;
-  entries.kind = Tree::Kind::kList;
-  entries.list.emplace_back(tree).at_path("namespace") = Tree::text(".*");
-  KR_TRY(std::vector<Backend> backends, backends_of(entries));
-  Backend& backend = backends.front();
-  if (backend.type != "s3" && backend.type != "gcs" && backend.type != "hdfs" && backend.type != "testfs")
-    return fail(Code::kInvalidArgument, "has the backend type {}; use s3, gcs, hdfs or testfs", backend.type);
-  return BackupLocation{.backend = std::move(backend)};
+/// A location is a backend entry that takes every name.
+Fields location_fields(Backend& entry) {
+  Fields declared = fields(entry);
+  std::ranges::find(declared, std::string_view("namespace"), &Field::key)->binding = as::ignored([](const Tree&) {});
+  return declared;
 }
 
-Tree tree_of(const BackupLocation& location) {
-  if (!location.backend) return Tree::text(location.directory);
-  Tree entry = tree_of(std::vector{*location.backend}).list.front();
-  std::erase_if(entry.map, [](const auto& field) { return field.first == "namespace"; });
-  return entry;
+Result<> check_location_entry(Backend& entry, const std::vector<Backend>& earlier) {
+  entry.names = ".*";
+  if (entry.type != "s3" && entry.type != "gcs" && entry.type != "hdfs" && entry.type != "testfs")
+    return fail(Code::kInvalidArgument, "has the backend type {}; use s3, gcs, hdfs or testfs", entry.type);
+  return check_entry(entry, earlier);
+}
+
+constexpr EntryType<Backend> kLocationEntry{
+    .name = "backup_location", .subject = "backend entry", .declare = location_fields, .check = check_location_entry};
+
+Result<> read_location(BackupLocation& location, const Tree& tree, const ErrorScope& scope) {
+  if (tree.kind == Tree::Kind::kScalar) {
+    location.directory = normal_directory(tree.scalar);
+  } else if (tree.kind == Tree::Kind::kMap) {
+    kLocationEntry.read(location.backend.emplace(), {}, tree, scope.entry(std::string(kLocationEntry.subject)));
+  } else {
+    return fail(Code::kInvalidArgument, "must be a directory, or a map such as {{backend: {{s3: {{bucket: NAME}}}}}}");
+  }
+  return {};
+}
+
+}  // namespace
+
+Binding binding_of(BackupLocation& location) {
+  Shape shape = kLocationEntry.shape();
+  shape.kind = Kind::kPath;
+  return {.shape = std::move(shape),
+          .read = std::bind_front(read_location, std::ref(location)),
+          .printed = location.backend ? kLocationEntry.print(*location.backend) : Tree::text(location.directory)};
+}
+
+Result<BackupLocation> backup_location_of(const Tree& tree) {
+  BackupLocation location;
+  KR_CHECK(read_setting(binding_of(location), tree));
+  return location;
 }
 
 Result<> check_backup_location(const BackupLocation& location, const NodeConfig& node) {

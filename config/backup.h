@@ -11,6 +11,7 @@
 namespace kraken::config {
 
 struct NodeConfig;
+struct Tree;
 
 /// A directory, a backend, or neither.
 struct BackupLocation {
@@ -33,8 +34,8 @@ struct Backup {
   Duration timeout = std::chrono::minutes(2);
 };
 
+Binding binding_of(BackupLocation& location);
 Result<BackupLocation> backup_location_of(const Tree& tree);
-Tree tree_of(const BackupLocation& location);
 
 /// Rejects a location where the node or one of its backends stores data.
 Result<> check_backup_location(const BackupLocation& location, const NodeConfig& node);

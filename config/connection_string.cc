@@ -1,9 +1,10 @@
 #include "config/connection_string.h"
 
-#include <charconv>
+#include <ranges>
 
 #include "config/host.h"
 #include "config/values.h"
+#include "src/base/number.h"
 
 namespace kraken::config {
 namespace {
@@ -24,10 +25,8 @@ Result<> take_host(std::string_view address, MysqlServer& server) {
   const std::string_view host = without_brackets(address.substr(0, colon));
   if (!host.empty()) server.host = host;
   if (colon == std::string_view::npos) return {};
-  const std::string_view port = address.substr(colon + 1);
-  const auto [end, ec] = std::from_chars(port.data(), port.data() + port.size(), server.port);
-  if (ec != std::errc() || end != port.data() + port.size() || server.port == 0)
-    return fail(Code::kInvalidArgument, "the port must be a number from 1 to 65535");
+  server.port = parse_number<std::uint16_t>(address.substr(colon + 1)).value_or(0);
+  if (server.port == 0) return fail(Code::kInvalidArgument, "the port must be a number from 1 to 65535");
   return {};
 }
 
@@ -100,10 +99,9 @@ Result<MysqlServer> parse_mysql_server(std::string_view text) {
   server.database = after.substr(0, question);
   if (server.database.empty())
     return fail(Code::kInvalidArgument, "no database name after the last /; expected {}", kForm);
-  std::string_view parameters = question == std::string_view::npos ? "" : after.substr(question + 1);
-  while (!parameters.empty()) {
-    const std::string_view one = parameters.substr(0, parameters.find('&'));
-    parameters.remove_prefix(std::min(one.size() + 1, parameters.size()));
+  const std::string_view parameters = question == std::string_view::npos ? "" : after.substr(question + 1);
+  for (const auto part : std::views::split(parameters, '&')) {
+    const std::string_view one(part.begin(), part.end());
     const std::size_t equals = one.find('=');
     if (equals != std::string_view::npos)
       KR_CHECK(take_parameter(one.substr(0, equals), one.substr(equals + 1), server));

@@ -2,6 +2,7 @@
 
 #include <re2/re2.h>
 
+#include <ranges>
 #include <sstream>
 #include <vector>
 
@@ -20,8 +21,8 @@ Result<std::bitset<60>> parse_cron_field(const std::string& text, const CronFiel
   const auto invalid = fail(Code::kInvalidArgument, "invalid {} \"{}\"; use *, numbers from {} to {}, ranges and steps",
                             field.name, text, field.least, field.most);
   std::bitset<60> values;
-  std::istringstream items(text + ",");
-  for (std::string item; std::getline(items, item, ',');) {
+  for (const auto part : std::views::split(text, ',')) {
+    const std::string item(part.begin(), part.end());
     std::string from, to, every;
     if (!re2::RE2::FullMatch(item, kItem, &from, &to, &every)) return invalid;
     const std::size_t first = from.empty() ? field.least : std::stoul(from);

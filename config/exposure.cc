@@ -11,8 +11,6 @@
 namespace kraken::config {
 namespace {
 
-constexpr std::size_t kClusterTokenBytesMin = 16;
-
 /// False if the variable is unset or empty.
 Result<bool> is_switched_on(const Environment& environment, const std::string& name) {
   const std::string text = environment(name).value_or("");

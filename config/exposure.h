@@ -7,6 +7,9 @@
 
 namespace kraken::config {
 
+/// A shorter `cluster.token` cannot found a secured cluster.
+inline constexpr std::size_t kClusterTokenBytesMin = 16;
+
 /// Whether the node's address, or that of any member, is not a loopback address. A name counts as another host, because
 /// it may resolve differently later. Otherwise the node listens on loopback alone.
 bool serves_other_hosts(const NodeConfig& config);

@@ -6,6 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include "src/core/repository_pattern.h"
+
 namespace kraken::config {
 namespace {
 
@@ -85,6 +87,11 @@ Result<> check_search_expression(const std::string& expression) {
                 R"(":{0}" for the start of the tag, or ".*{0}" for anywhere)",
                 one);
   }
+  return {};
+}
+
+Result<> check_repository_pattern(const std::string& pattern) {
+  KR_CHECK(RepositoryPattern::parse(pattern));
   return {};
 }
 

@@ -21,4 +21,7 @@ Result<> check_tag_expression(const std::string& expression);
 /// starts: "public/" is found in "nonpublic/keys".
 Result<> check_search_expression(const std::string& expression);
 
+/// Checks a pattern of repositories, such as "team/**", which is not a regular expression.
+Result<> check_repository_pattern(const std::string& pattern);
+
 }  // namespace kraken::config

@@ -9,9 +9,8 @@ namespace kraken::config {
 
 inline constexpr std::chrono::days kLoginLifetimeMax{30};
 
-/// kInvalidArgument names the entry's line and what is wrong.
-Result<std::vector<Issuer>> issuers_of(const Tree& tree);
-Tree tree_of(const std::vector<Issuer>& issuers);
+Fields fields(Issuer& issuer);
+Binding binding_of(std::vector<Issuer>& issuers);
 
 /// Whether nobody can alter a response from this URL in transit: HTTPS, or HTTP on loopback.
 bool is_secure_url(std::string_view url);

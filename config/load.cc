@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <charconv>
 #include <cstdlib>
 #include <map>
 #include <set>
@@ -16,6 +15,7 @@
 #include "config/scalars.h"
 #include "config/stock.h"
 #include "config/values.h"
+#include "src/base/number.h"
 #include "src/core/repository_pattern.h"
 
 namespace kraken::config {
@@ -152,6 +152,8 @@ void add_warnings(const NodeConfig& config, std::vector<std::string>& warnings) 
   if (!config.hashstate.empty() && !config.cluster.members.empty()) warnings.emplace_back("cluster.static is ignored because hashstate is set");
 }
 
+bool is_list_of_values(const Shape& shape) { return shape.item && shape.kind != Kind::kNone; }
+
 template <class C>
 Tree tree_of_overrides(const LoadOptions& options, const std::vector<Option<C>>& table) {
   Tree tree;
@@ -160,7 +162,7 @@ Tree tree_of_overrides(const LoadOptions& options, const std::vector<Option<C>>&
     value.file = "command line";
     Tree& at = tree.at_path(path);
     const auto option = std::ranges::find(table, path, &Option<C>::path);
-    if (option == table.end() || (option->kind != Kind::kList && option->kind != Kind::kFiles)) {
+    if (option == table.end() || !is_list_of_values(option->shape())) {
       at = std::move(value);
       continue;
     }
@@ -289,10 +291,8 @@ Result<std::pair<std::string, std::uint16_t>> split_host_port(const std::string&
   if (colon == std::string::npos || (text.find(':') != colon && !text.starts_with("["))) return std::pair(text, default_port);
   std::string host = text.substr(0, colon);
   if (host.starts_with("[") && host.ends_with("]")) host = host.substr(1, host.size() - 2);
-  std::uint16_t port = 0;
-  const char* end = text.data() + text.size();
-  const auto [at, ec] = std::from_chars(text.data() + colon + 1, end, port);
-  if (host.empty() || ec != std::errc{} || at != end || port == 0) {
+  const std::uint16_t port = parse_number<std::uint16_t>(std::string_view(text).substr(colon + 1)).value_or(0);
+  if (host.empty() || port == 0) {
     return fail(Code::kInvalidArgument, "\"{}\" is not host:port", text);
   }
   return std::pair(std::move(host), port);

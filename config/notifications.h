@@ -12,8 +12,6 @@
 
 namespace kraken::config {
 
-struct Tree;
-
 struct NotifiedEndpoint {
   std::string name;
   std::string url;
@@ -30,8 +28,7 @@ struct NotifiedEndpoint {
   friend bool operator==(const NotifiedEndpoint&, const NotifiedEndpoint&) = default;
 };
 
-/// kInvalidArgument, with file and line.
-Result<std::vector<NotifiedEndpoint>> notified_endpoints_of(const Tree& tree);
-Tree tree_of(const std::vector<NotifiedEndpoint>& endpoints);
+Fields fields(NotifiedEndpoint& endpoint);
+Binding binding_of(std::vector<NotifiedEndpoint>& endpoints);
 
 }  // namespace kraken::config

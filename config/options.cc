@@ -1,11 +1,12 @@
 #include "config/options.h"
 
 #include <algorithm>
-#include <cctype>
 #include <type_traits>
 
+#include "config/as.h"
 #include "config/host.h"
 #include "config/issuers.h"
+#include "config/text.h"
 #include "config/values.h"
 
 // These tables are made once in the life of a process. To optimise them took longer than any other file of the product.
@@ -19,107 +20,54 @@ constexpr std::uint64_t kSecond = 1000 * kMillisecond;
 constexpr std::uint64_t kHour = 3600 * kSecond;
 constexpr std::uint64_t kPieceUnit = 32 * kKiB;  // PieceSummer::kUnitBytes of src/core: sums are combined from these
 constexpr std::uint64_t kPieceLengthMax = 64 * kMiB;
-constexpr std::uint64_t kAny = std::numeric_limits<std::uint64_t>::max();
-constexpr std::uint64_t kLongest = static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max());
+constexpr std::uint64_t kAny = Range::kOpen;
 
-std::string number_text(Kind kind, std::uint64_t value) {
-  switch (kind) {
-    case Kind::kDuration: return format_duration(Duration(static_cast<std::int64_t>(value)));
-    case Kind::kBytes: return format_bytes(value);
-    case Kind::kBits: return format_bits(value);
-    default: return fmt::format("{}", value);
-  }
+Binding weight_binding(std::uint32_t& weight) {
+  Binding binding = as::number(weight, {1, std::numeric_limits<std::int32_t>::max()});
+  binding.read = [read = binding.read](const Tree& tree, const ErrorScope& scope) -> Result<> {
+    if (read(tree, scope)) return {};
+    return fail(Code::kInvalidArgument, "replace weight \"{}\" with an integer from 1 to 2147483647, or remove the host if it should store nothing", tree.scalar);
+  };
+  return binding;
 }
 
-Result<std::uint64_t> parse_number(Kind kind, const std::string& text) {
-  switch (kind) {
-    case Kind::kDuration: {
-      KR_TRY(const Duration value, parse_duration(text));
-      return static_cast<std::uint64_t>(value.count());
-    }
-    case Kind::kBytes: return parse_bytes(text);
-    case Kind::kBits: return parse_bits(text);
-    default: return parse_integer(text);
-  }
+Fields hashstate_fields(HashstateEntry& node) {
+  return {{"label", as::text(node.label), "Permanent name of the node."}, {"weight", weight_binding(node.weight), "Its share of blob storage."}};
 }
 
-Result<std::string> scalar_of(const Tree& tree) {
-  if (tree.kind == Tree::Kind::kScalar) return tree.scalar;
-  if (tree.kind == Tree::Kind::kNull) return fail(Code::kInvalidArgument, "has an empty value");
-  return fail(Code::kInvalidArgument, "must be a single value, not a {}", tree.kind == Tree::Kind::kMap ? "map" : "list");
-}
-
-Result<> set_hashstate(std::vector<HashstateEntry>& out, const Tree& tree) {
-  if (tree.kind != Tree::Kind::kMap) return fail(Code::kInvalidArgument, "must be a map of host to label and weight");
-  out.clear();
-  for (const auto& [host, entry] : tree.map) {
-    HashstateEntry node{.host = std::string(without_brackets(host)), .label = {}, .weight = 100};
-    if (entry.kind != Tree::Kind::kMap) {
-      return fail(Code::kInvalidArgument, "host {} ({}) needs `label` and `weight`", host, entry.where());
-    }
-    for (const auto& [key, value] : entry.map) {
-      KR_TRY(const std::string text, scalar_of(value));
-      if (key == "label") {
-        node.label = text;
-      } else if (key == "weight") {
-        auto weight = parse_integer(text);
-        if (!weight || *weight == 0 || *weight > std::numeric_limits<std::int32_t>::max()) {
-          return fail(Code::kInvalidArgument,
-                      "host {} ({}) has weight \"{}\"; use an integer from 1 to 2147483647, or remove the host if it should store nothing",
-                      host, value.where(), text);
-        }
-        node.weight = static_cast<std::uint32_t>(*weight);
-      } else {
-        return fail(Code::kInvalidArgument, "host {} ({}) has the unknown key \"{}\"; valid keys are `label` and `weight`", host,
-                    value.where(), key);
-      }
-    }
-    if (node.label.empty()) {
-      return fail(Code::kInvalidArgument, "host {} ({}) has no label; give it one, for example origin0", host,
-                  entry.where());
-    }
-    out.push_back(std::move(node));
-  }
-  std::sort(out.begin(), out.end(), [](const auto& a, const auto& b) { return a.host < b.host; });
+Result<> check_hashstate_entry(HashstateEntry& node, const std::vector<HashstateEntry>&) {
+  if (node.label.empty()) return fail(Code::kInvalidArgument, "has no label; give it one, for example origin0");
   return {};
 }
 
-Tree get_hashstate(const std::vector<HashstateEntry>& nodes) {
-  Tree tree;
-  tree.kind = Tree::Kind::kMap;
-  for (const HashstateEntry& node : nodes) {
-    Tree entry;
-    entry.at_path("label") = Tree::text(node.label);
-    entry.at_path("weight") = Tree::text(fmt::format("{}", node.weight));
-    tree.map.emplace_back(node.host, std::move(entry));
-  }
-  return tree;
+Binding hashstate_binding(std::vector<HashstateEntry>& nodes) {
+  static constexpr EntryType<HashstateEntry> kEntry{.name = "hashstate_entry", .declare = hashstate_fields, .check = check_hashstate_entry};
+  as::NamedTrees printed;
+  for (const HashstateEntry& node : nodes) printed.emplace_back(node.host, kEntry.print(node));
+  const auto read = [&nodes](const std::string& host, const Tree& tree, const ErrorScope& scope) -> Result<> {
+    HashstateEntry node{.host = std::string(without_brackets(host)), .label = {}};
+    if (kEntry.read(node, nodes, tree, scope.entry("host " + host)))
+      nodes.insert(std::ranges::upper_bound(nodes, node.host, {}, &HashstateEntry::host), node);
+    return {};
+  };
+  return as::map(kEntry.shape(), std::move(printed), "of host to label and weight", read);
 }
 
-Result<> set_piece_lengths(std::map<std::uint64_t, std::uint64_t>& out, const Tree& tree) {
-  if (tree.kind != Tree::Kind::kMap || tree.map.empty()) {
-    return fail(Code::kInvalidArgument, "must be a map of blob size to piece length, for example 0: 4MB");
-  }
-  out.clear();
-  for (const auto& [key, value] : tree.map) {
-    KR_TRY(const std::uint64_t from, parse_bytes(key));
-    KR_TRY(const std::string text, scalar_of(value));
-    KR_TRY(const std::uint64_t length, parse_bytes(text));
-    if (length == 0 || length % kPieceUnit != 0 || length > kPieceLengthMax) {
-      return fail(Code::kInvalidArgument, "has the piece length {}; it must be a multiple of 32KB, at most 64MB", text);
-    }
-    out[from] = length;
-  }
-  return {};
-}
-
-Tree get_piece_lengths(const std::map<std::uint64_t, std::uint64_t>& lengths) {
-  Tree tree;
-  tree.kind = Tree::Kind::kMap;
-  for (const auto& [from, length] : lengths) {
-    tree.map.emplace_back(from == 0 ? "0" : format_bytes(from), Tree::text(format_bytes(length)));
-  }
-  return tree;
+Binding piece_lengths_binding(std::map<std::uint64_t, std::uint64_t>& lengths) {
+  static constexpr std::string_view kForm = "of blob size to piece length, for example 0: 4MB";
+  as::NamedTrees printed;
+  for (const auto& [from, length] : lengths) printed.emplace_back(from == 0 ? "0" : format_bytes(from), Tree::text(format_bytes(length)));
+  const auto read = [&lengths](const std::string& size, const Tree& tree, const ErrorScope& scope) -> Result<> {
+    KR_TRY(const std::uint64_t from, parse_bytes(size));
+    std::uint64_t& length = lengths[from];
+    KR_CHECK(as::bytes(length).read(tree, scope));
+    if (length != 0 && length % kPieceUnit == 0 && length <= kPieceLengthMax) return {};
+    return fail(Code::kInvalidArgument, "the piece length {} must be a multiple of 32KB, at most 64MB", tree.scalar);
+  };
+  return as::then(as::map({.kind = Kind::kTextOrNumber}, std::move(printed), kForm, read), [](const Tree& tree) -> Result<> {
+    if (tree.map.empty()) return fail(Code::kInvalidArgument, "must be a map {}", kForm);
+    return {};
+  });
 }
 
 /// One option as it is declared: everything but the field.
@@ -136,8 +84,10 @@ struct Said {
 Said boolean(std::string_view meaning, std::string_view when = "") { return {Kind::kBoolean, meaning, when}; }
 Said text(std::string_view meaning, std::string_view when = "") { return {Kind::kText, meaning, when}; }
 Said path(std::string_view meaning, std::string_view when = "") { return {Kind::kPath, meaning, when}; }
-Said files(std::string_view meaning, std::string_view when = "") { return {Kind::kFiles, meaning, when}; }
-Said list(std::string_view meaning, std::string_view when = "") { return {Kind::kList, meaning, when}; }
+Said files(std::string_view meaning, std::string_view when = "") { return {Kind::kPath, meaning, when}; }
+Said list(std::string_view meaning, std::string_view when = "") { return {Kind::kText, meaning, when}; }
+/// The member's type says how it is written.
+Said nested(std::string_view meaning, std::string_view when = "") { return {Kind::kNone, meaning, when}; }
 Said port(std::string_view meaning, bool may_be_off = false) {
   return {Kind::kPort, meaning, "another process uses the port", may_be_off ? 0u : 1u, 65535};
 }
@@ -164,107 +114,52 @@ Said reloads(Said said) {
   return said;
 }
 
-bool equal_ignoring_case(std::string_view one, std::string_view other) {
-  return std::ranges::equal(one, other, [](char a, char b) { return std::tolower(static_cast<unsigned char>(a)) == std::tolower(static_cast<unsigned char>(b)); });
+Binding text_binding(const Said& said, std::string& member) {
+  const auto take = [&member, choices = said.choices](const std::string& value) -> Result<> {
+    member = choices.empty() ? value : lower_case(value);
+    if (!choices.empty() && std::ranges::count(choices, member) == 0)
+      return fail(Code::kInvalidArgument, "is \"{}\"; it must be one of {}", value, fmt::join(choices, ", "));
+    if (value.contains('\0')) return fail(Code::kInvalidArgument, "must not contain a NUL byte");
+    return {};
+  };
+  return as::scalar({.kind = said.kind, .choices = said.choices}, said.kind == Kind::kSecret && !member.empty() ? "***" : member, take);
 }
 
-Result<> check_range(const Said& said, std::uint64_t value) {
-  if (value >= said.least && value <= said.most) return {};
-  if (said.most == kAny || (said.kind == Kind::kDuration && said.most == kLongest))
-    return fail(Code::kInvalidArgument, "is {}; it must be at least {}", number_text(said.kind, value), number_text(said.kind, said.least));
-  return fail(Code::kInvalidArgument, "is {}; it must be from {} to {}", number_text(said.kind, value),
-              number_text(said.kind, said.least), number_text(said.kind, said.most));
+Binding texts_binding(const Said& said, std::vector<std::string>& member) {
+  if (said.kind == Kind::kPath) return as::separated(as::files(Tree::texts(member).list, [&member](const std::string& file) { member.push_back(file); }));
+  Binding binding = as::separated(as::list(member));
+  binding.shape.kind = said.kind;
+  binding.shape.item = std::make_shared<const Shape>(Shape{.kind = said.kind});
+  return binding;
 }
 
-template <class T>
-Result<> set_value(const Said& said, T& out, const Tree& tree) {
-  if constexpr (std::is_same_v<T, std::vector<std::string>>) {
-    out.clear();
-    if (tree.kind == Tree::Kind::kScalar) {  // "a, b" too: a variable of the environment can hold no YAML list
-      for (std::string_view rest = tree.scalar; !rest.empty();) {
-        const std::size_t begin = std::min(rest.find_first_not_of(", \t"), rest.size());
-        const std::size_t end = std::min(rest.find_first_of(", \t", begin), rest.size());
-        if (end > begin) out.emplace_back(rest.substr(begin, end - begin));
-        rest.remove_prefix(end);
-      }
-      return {};
-    }
-    if (tree.kind != Tree::Kind::kList) return fail(Code::kInvalidArgument, "must be a list");
-    for (const Tree& item : tree.list) {
-      const Tree* const path = said.kind == Kind::kFiles ? item.find("path") : nullptr;  // stock's `- path: FILE`
-      KR_TRY(std::string one, scalar_of(path == nullptr ? item : *path));
-      out.push_back(std::move(one));
-    }
-  } else if constexpr (std::is_same_v<T, std::vector<HashstateEntry>>) {
-    return set_hashstate(out, tree);
-  } else if constexpr (std::is_same_v<T, std::map<std::uint64_t, std::uint64_t>>) {
-    return set_piece_lengths(out, tree);
-  } else if constexpr (std::is_same_v<T, std::vector<Backend>>) {
-    KR_TRY(out, backends_of(tree));
-  } else if constexpr (std::is_same_v<T, std::vector<Remote>>) {
-    KR_TRY(out, remotes_of(tree));
-  } else if constexpr (std::is_same_v<T, std::vector<AccessRule>>) {
-    KR_TRY(out, access_rules_of(tree));
-  } else if constexpr (std::is_same_v<T, std::vector<Issuer>>) {
-    KR_TRY(out, issuers_of(tree));
-  } else if constexpr (std::is_same_v<T, std::vector<RetentionRule>>) {
-    KR_TRY(out, retention_of(tree));
-  } else if constexpr (std::is_same_v<T, std::vector<ProtectRule>>) {
-    KR_TRY(out, protect_of(tree));
-  } else if constexpr (std::is_same_v<T, std::vector<NotifiedEndpoint>>) {
-    KR_TRY(out, notified_endpoints_of(tree));
-  } else if constexpr (std::is_same_v<T, BackupLocation>) {
-    KR_TRY(out, backup_location_of(tree));
-  } else {
-    KR_TRY(const std::string value, scalar_of(tree));
-    if constexpr (std::is_same_v<T, bool>) {
-      KR_TRY(out, parse_boolean(value));
-    } else if constexpr (std::is_same_v<T, DiskAmount>) {
-      KR_TRY(out, parse_disk_amount(value));
-    } else if constexpr (std::is_same_v<T, std::string>) {
-      if (said.kind == Kind::kChoice) {
-        const auto choice = std::ranges::find_if(said.choices, [&](const std::string& one) { return equal_ignoring_case(one, value); });
-        if (choice == said.choices.end()) return fail(Code::kInvalidArgument, "is \"{}\"; it must be one of {}", value, fmt::join(said.choices, ", "));
-        out = *choice;
-        return {};
-      }
-      if (value.find('\0') != std::string::npos) return fail(Code::kInvalidArgument, "must not contain a NUL byte");
-      out = value;
-    } else {
-      KR_TRY(const std::uint64_t parsed, parse_number(said.kind, value));
-      KR_CHECK(check_range(said, parsed));
-      if constexpr (std::is_same_v<T, Duration>) {
-        out = Duration(static_cast<std::int64_t>(parsed));
-      } else {
-        out = static_cast<T>(parsed);
-      }
-    }
-  }
-  return {};
+Binding disk_amount_binding(DiskAmount& member) {
+  return as::scalar({.kind = Kind::kBytes}, format_disk_amount(member), [&member](const std::string& value) -> Result<> {
+    KR_TRY(member, parse_disk_amount(value));
+    return {};
+  });
 }
 
 template <class T>
-Tree get_value(const Said& said, const T& value) {
-  if constexpr (std::is_same_v<T, std::vector<std::string>>) {
-    return Tree::texts(value);
-  } else if constexpr (std::is_same_v<T, std::vector<HashstateEntry>>) {
-    return get_hashstate(value);
-  } else if constexpr (std::is_same_v<T, std::map<std::uint64_t, std::uint64_t>>) {
-    return get_piece_lengths(value);
-  } else if constexpr (std::is_same_v<T, std::vector<Backend>> || std::is_same_v<T, std::vector<Remote>> ||
-                       std::is_same_v<T, std::vector<AccessRule>> || std::is_same_v<T, std::vector<Issuer>> || std::is_same_v<T, std::vector<RetentionRule>> || std::is_same_v<T, std::vector<ProtectRule>> ||
-                       std::is_same_v<T, std::vector<NotifiedEndpoint>> || std::is_same_v<T, BackupLocation>) {
-    return tree_of(value);
-  } else if constexpr (std::is_same_v<T, bool>) {
-    return Tree::text(value ? "true" : "false");
-  } else if constexpr (std::is_same_v<T, std::string>) {
-    return Tree::text(said.kind == Kind::kSecret && !value.empty() ? "***" : value);
+Binding option_binding(const Said& said, T& member) {
+  if constexpr (std::is_same_v<T, bool>) {
+    return as::flag(member);
+  } else if constexpr (std::is_integral_v<T>) {
+    return as::number(member, {said.least, std::min<std::uint64_t>(said.most, std::numeric_limits<T>::max())}, said.kind);
   } else if constexpr (std::is_same_v<T, Duration>) {
-    return Tree::text(format_duration(value));
+    return as::duration(member, Duration(static_cast<std::int64_t>(said.least)), said.most == kAny ? Duration::max() : Duration(static_cast<std::int64_t>(said.most)));
   } else if constexpr (std::is_same_v<T, DiskAmount>) {
-    return Tree::text(format_disk_amount(value));
+    return disk_amount_binding(member);
+  } else if constexpr (std::is_same_v<T, std::string>) {
+    return text_binding(said, member);
+  } else if constexpr (std::is_same_v<T, std::vector<std::string>>) {
+    return texts_binding(said, member);
+  } else if constexpr (std::is_same_v<T, std::vector<HashstateEntry>>) {
+    return hashstate_binding(member);
+  } else if constexpr (std::is_same_v<T, std::map<std::uint64_t, std::uint64_t>>) {
+    return piece_lengths_binding(member);
   } else {
-    return Tree::text(number_text(said.kind, value));
+    return binding_of(member);
   }
 }
 
@@ -279,19 +174,25 @@ class Table {
   /// Compiled once for each type, not for each option.
   template <class T>
   void add_member(std::string name, T& (*field)(C&), const T& (*value)(const C&), Said said) {
-    if (said.kind == Kind::kInteger) said.most = std::min<std::uint64_t>(said.most, std::numeric_limits<std::uint32_t>::max());
-    if (said.kind == Kind::kDuration) said.most = std::min(said.most, kLongest);
     Option<C> option;
     option.path = std::move(name);
-    option.kind = said.kind;
-    option.least = said.least;
-    option.most = said.most;
-    option.choices = said.choices;
     option.meaning = said.meaning;
     option.when = said.when;
     option.reloads = said.reloads;
-    option.set = [field, said](C& config, const Tree& tree) { return set_value(said, field(config), tree); };
-    option.get = [value, said](const C& config) { return get_value(said, value(config)); };
+    option.set = [field, said](C& config, const Tree& tree) -> Result<> {
+      T member{};
+      KR_CHECK(read_setting(option_binding(said, member), tree));
+      field(config) = std::move(member);
+      return {};
+    };
+    option.get = [value, said](const C& config) {
+      T member = value(config);
+      return option_binding(said, member).printed;
+    };
+    option.shape = [said] {
+      T member{};
+      return option_binding(said, member).shape;
+    };
     option.same = [value](const C& one, const C& other) { return value(one) == value(other); };
     option.copy = [field, value](C& to, const C& from) { field(to) = value(from); };
     options_.push_back(std::move(option));
@@ -365,8 +266,8 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(node.label, text("This node's label in `hashstate`. If empty, the entry that matches `node.host`, the host name or a local address."));
   KR_OPTION(node.zone, text("Name of this node's network [zone](../guides/agents.md#zones). Agents in the same zone prefer this node.", "the nodes run in several availability zones"));
   KR_OPTION(node.tags, choice({"strict", "stale_without_quorum"}, "How tag pulls, tag lists and the catalog behave without a quorum. `strict` returns 503. `stale_without_quorum` waits out an election, then responds from the local replica, with its age in a Warning header.", "availability matters more than the newest tag"));
-  KR_OPTION(hashstate, reloads({Kind::kHashstate, "Cluster membership, as a map of host to `{label, weight}`. The label is the node's permanent name; "
-                                          "the weight sets its share of blob storage. Must match on all nodes.", "a node is added, replaced or gets another disk"}));
+  KR_OPTION(hashstate, reloads(nested("Cluster membership, as a map of host to `{label, weight}`. The label is the node's permanent name; "
+                                          "the weight sets its share of blob storage. Must match on all nodes.", "a node is added, replaced or gets another disk")));
   KR_OPTION(cluster.hosts, list("Nodes through which clients find the cluster. Not needed on a node that has `hashstate`."));
   KR_OPTION(cluster.dns, text("DNS name that resolves to the nodes. Alternative to `cluster.hosts`."));
   table.add("cluster.static", [](auto& c) -> auto& { return c.cluster.members; },
@@ -374,7 +275,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(cluster.token, {Kind::kSecret, "Secret of at least 16 characters, the same on all nodes, that founds a secured cluster. Without `tls.dir`, nodes prove it to each other to get the cluster's generated CA and its key, so never give it to agents. Otherwise it only keeps two clusters from merging."});
   KR_OPTION(hashring.max_replica, number(1, 16, "Number of replicas of each blob, capped at the number of nodes.", "disk space is scarce; 2 uses a third less than 3 and survives the loss of one disk"));
   KR_OPTION(hashring.hash, choice({"murmur3", "sha256", "md5"}, "Hash function for weighted rendezvous hashing. Must match on all nodes and never change."));
-  KR_OPTION(metainfogen.piece_lengths, {Kind::kPieceLengths, "Piece length by minimum blob size. Must match on all nodes, or swarms split. Existing blobs keep their piece length.", "Uber Kraken agents in the swarm use a different table"});
+  KR_OPTION(metainfogen.piece_lengths, nested("Piece length by minimum blob size. Must match on all nodes, or swarms split. Existing blobs keep their piece length.", "Uber Kraken agents in the swarm use a different table"));
   KR_OPTION(raft.port, port("Port for Raft messages and snapshots between nodes."));
   KR_OPTION(raft.shards, number(1, 4096, "Number of Raft groups that hold the metadata. Must be a power of two; fixed when the cluster is created.", "the cluster will have more than 12 nodes; use 512"));
   KR_OPTION(raft.beat, time(kMillisecond, 10 * kSecond, "Raft heartbeat interval."));
@@ -417,13 +318,13 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(gc.hold, time(kSecond, 365 * 24 * kHour, "How long a blob may be unreferenced before garbage collection marks it for deletion. Must match on all nodes.", "layers are pushed long before their manifest"));
   KR_OPTION(gc.grace, time(kSecond, 365 * 24 * kHour, "Time between marking a blob and deleting it. A push that checks or references the blob "
                                                       "cancels the deletion. Must exceed the longest push, which would otherwise have to restart.", "disks are small; keep it at one hour or more"));
-  KR_OPTION(retention, {Kind::kRules, "[Retention](../guides/retention.md) rules that delete tags and manifests automatically, as "
+  KR_OPTION(retention, nested("[Retention](../guides/retention.md) rules that delete tags and manifests automatically, as "
                                       "`{repositories, tags: [{match, keep: {newest, pushed_within, pulled_within}}], untagged: {keep: "
-                                      "{pushed_within}}}`. Content that matches no rule is kept. Must match on all nodes.", "builds push short-lived tags"});
-  KR_OPTION(notifications.endpoints, {Kind::kRules, "[Webhook](../guides/webhooks.md) endpoints for push, delete and pull events, as `{name, url, ...}`. Must match on all nodes."});
-  KR_OPTION(protect, {Kind::kRules, "Rules for protected (immutable) tags, as `{repositories, tags, from: [overwrite, delete]}`; see "
-                                    "[retention](../guides/retention.md). Must match on all nodes.", "published releases must not change"});
-  KR_OPTION(backup.to, {Kind::kLocation, "Where [backups](../operations/backup.md) are stored: a directory that all nodes mount, or `{backend: {s3: ...}}` as in `backends`. Must match on all nodes."});
+                                      "{pushed_within}}}`. Content that matches no rule is kept. Must match on all nodes.", "builds push short-lived tags"));
+  KR_OPTION(notifications.endpoints, nested("[Webhook](../guides/webhooks.md) endpoints for push, delete and pull events, as `{name, url, ...}`. Must match on all nodes."));
+  KR_OPTION(protect, nested("Rules for protected (immutable) tags, as `{repositories, tags, from: [overwrite, delete]}`; see "
+                                    "[retention](../guides/retention.md). Must match on all nodes.", "published releases must not change"));
+  KR_OPTION(backup.to, nested("Where [backups](../operations/backup.md) are stored: a directory that all nodes mount, or `{backend: {s3: ...}}` as in `backends`. Must match on all nodes."));
   KR_OPTION(backup.schedule, text("When the cluster takes a backup, as five cron fields in UTC; empty is never. Must match on all nodes."));
   KR_OPTION(backup.keep_last, number(1, 100'000, "Number of newest backups that pruning keeps, whatever their age."));
   KR_OPTION(backup.keep_days, number(0, 36'500, "Age in days up to which pruning keeps every backup."));
@@ -440,10 +341,10 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(access.open, boolean("Let every host that reaches the node read, write and administer without a login. `KRAKEN_OPEN=true` in the environment does the same. Must match on all nodes.", "the [network is trusted](../start/without-tls.md), or the swarm includes Uber Kraken agents"));
   KR_OPTION(access.enabled, boolean("Require [authentication](../guides/authentication.md), also on loopback. Implied by any other key of `access` except `open`, and by an address that other hosts can reach."));
   KR_OPTION(access.htpasswd, reloads(path("File of users and bcrypt password hashes, as written by `htpasswd -B`. Enables [authentication](../guides/authentication.md). Must match on all nodes.")));
-  KR_OPTION(access.rules, reloads({Kind::kAccessRules, "[Authorization](../guides/authorization.md) rules, as `{repositories: [team-a/**], "
+  KR_OPTION(access.rules, reloads(nested("[Authorization](../guides/authorization.md) rules, as `{repositories: [team-a/**], "
                                                        "to: [user:alice], may: [pull, push]}`. Rules are additive, and nobody "
-                                                       "has a permission that no rule or grant gives. Must match on all nodes."}));
-  KR_OPTION(access.issuers, reloads({Kind::kIssuers, "Trusted JWT issuers, as `{issuer, audience, claims}`; see [authentication](../guides/authentication.md). Must match on all nodes."}));
+                                                       "has a permission that no rule or grant gives. Must match on all nodes.")));
+  KR_OPTION(access.issuers, reloads(nested("Trusted JWT issuers, as `{issuer, audience, claims}`; see [authentication](../guides/authentication.md). Must match on all nodes.")));
   KR_OPTION(access.audit.file, reloads(path("Audit log file. Every write, denied request and failed login is logged as a JSON line before the "
                                             "response is sent. If empty, there is no audit log.")));
   KR_OPTION(access.audit.required, reloads(boolean("Also log each write before it is carried out, and reject it with 503 if that fails.")));
@@ -455,9 +356,9 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(enrollment.certificate_lifetime_max, time(0, 36500 * 24 * kHour, "The longest lifetime of any agent certificate that you have issued. If set, a revocation of an agent's name lasts exactly this long, and at least seven days.", "you issue agent certificates by hand, or have many revocations that never expire"));
   KR_OPTION(enrollment.grace, time(0, 365 * 24 * kHour, "How long after its certificate has expired an agent may still [renew it](../guides/agent-enrollment.md). An expired certificate is accepted for nothing else."));
   KR_OPTION(admin.port, port("Port for health checks, metrics, status and the admin API."));
-  KR_OPTION(backends, {Kind::kBackends, "[Storage backends](../guides/backends.md) that receive pushed content and supply content the cluster lacks. The first entry whose `namespace` matches the repository applies. Must match on all nodes.", "images must outlive the cluster, or you need a pull-through cache"});
-  KR_OPTION(remotes, {Kind::kRemotes, "[Replication](../guides/replication.md) targets, as `name: {address, type, match, deletes, security}` or, in Uber Kraken's format, `host:port: [expression]`. Must match on all nodes.", "another site needs the same images"});
-  KR_OPTION(origin.backends, {Kind::kBackends, "Storage backends for blobs only, as in Uber Kraken's origin. Same format as `backends`, and matched first."});
+  KR_OPTION(backends, nested("[Storage backends](../guides/backends.md) that receive pushed content and supply content the cluster lacks. The first entry whose `namespace` matches the repository applies. Must match on all nodes.", "images must outlive the cluster, or you need a pull-through cache"));
+  KR_OPTION(remotes, nested("[Replication](../guides/replication.md) targets, as `name: {address, type, match, deletes, security}` or, in Uber Kraken's format, `host:port: [expression]`. Must match on all nodes.", "another site needs the same images"));
+  KR_OPTION(origin.backends, nested("Storage backends for blobs only, as in Uber Kraken's origin. Same format as `backends`, and matched first."));
   KR_OPTION(origin.port, port("Port for the blob API, also used between nodes."));
   KR_OPTION(origin.peer_port, port("Port for the peer-to-peer protocol."));
   add_scheduler(table, "origin.scheduler.", [](auto& c) -> auto& { return c.origin.scheduler; });
@@ -467,8 +368,8 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(tracker.trackerserver.announce_interval, time(10 * kMillisecond, kHour, "Interval at which agents announce their downloads.", "there are tens of thousands of agents; a longer interval reduces tracker load"));
   KR_OPTION(tracker.peerhandoutpolicy.priority, choice({"default", "completeness"}, "Order of peers in an announce response. `default` is unsorted; `completeness` lists agents with the whole blob, then origins, then the rest."));
   KR_OPTION(tracker.peerstore.local.ttl, time(kSecond, kAny, "Time after its last announce at which the tracker drops a peer."));
-  KR_OPTION(build_index.backends, {Kind::kBackends, "Storage backends for tags only, as in Uber Kraken's build-index. Same format as `backends`."});
-  KR_OPTION(build_index.remotes, {Kind::kRemotes, "Additional replication targets, in the format of `remotes`."});
+  KR_OPTION(build_index.backends, nested("Storage backends for tags only, as in Uber Kraken's build-index. Same format as `backends`."));
+  KR_OPTION(build_index.remotes, nested("Additional replication targets, in the format of `remotes`."));
   KR_OPTION(build_index.port, port("Port for the tag API."));
   KR_OPTION(build_index.write_through, boolean("Acknowledge a tag push only after the backend has stored it, or after 30 seconds with a Warning header.", "another system reads the backend right after each push"));
   KR_OPTION(build_index.upstream_tag_ttl, time(0, 720 * kHour, "Time for which a node serves a cached tag without asking the upstream registry. With 0, it asks at each pull, and at most once a second for a tag. Preheat always asks.", "the upstream limits requests, and a moved tag may be seen late"));
@@ -500,7 +401,7 @@ std::vector<Option<AgentConfig>> make_agent_options() {
                                                                    "from a node's replica or the agent's cache, with the age in a Warning header.", "availability matters more than the newest tag"));
   KR_OPTION(agent.access, choice({"host", "repository", "user"}, "[Access control](../guides/authorization.md#agents) for root, `agent.local_users` and clients in `agent.trusted_networks`. With `host`, they pull with the agent's permissions. `repository` also never serves a blob under a repository name that no node has confirmed. With `user`, they need credentials like all other clients.", "tenants share the host"));
   KR_OPTION(agent.trusted_networks, list("Addresses or CIDR networks whose clients act as the agent, without TLS or credentials. Accounts of this host count only if an entry is their address or a loopback network.", "the agent runs in a container with published ports"));
-  KR_OPTION(agent.local_users, list("Accounts of this host, by name or numeric ID, that act as the agent, as root and its own user do.", "rootless Podman or a model client runs without a login"));
+  KR_OPTION(agent.local_users, {Kind::kTextOrNumber, "Accounts of this host, by name or numeric ID, that act as the agent, as root and its own user do.", "rootless Podman or a model client runs without a login"});
   KR_OPTION(agent.background_fill, boolean("Download the rest of a layer of which clients have read only ranges, while nothing else is being downloaded.", "lazy clients should cause no traffic beyond their reads"));
   KR_OPTION(agent.direct_max, bytes(0, 1 * kGiB, "Maximum size of a blob that is fetched directly from a node over HTTP, bypassing the swarm."));
   KR_OPTION(p2p.encryption, peer_encryption());
@@ -537,50 +438,6 @@ std::vector<Option<AgentConfig>> make_agent_options() {
 }
 
 }  // namespace
-
-std::string_view kind_name(Kind kind) {
-  switch (kind) {
-    case Kind::kBoolean: return "true or false";
-    case Kind::kInteger: return "number";
-    case Kind::kPort: return "port";
-    case Kind::kDuration: return "duration";
-    case Kind::kBytes: return "size";
-    case Kind::kBits: return "bits per second";
-    case Kind::kText: return "text";
-    case Kind::kPath: return "path";
-    case Kind::kSecret: return "secret";
-    case Kind::kChoice: return "one of";
-    case Kind::kList: return "list";
-    case Kind::kFiles: return "list of paths";
-    case Kind::kHashstate: return "map";
-    case Kind::kPieceLengths: return "map of sizes";
-    case Kind::kBackends: return "list of backends";
-    case Kind::kRemotes: return "map of remotes";
-    case Kind::kAccessRules: return "list of rules";
-    case Kind::kIssuers: return "list of issuers";
-    case Kind::kLocation: return "path or backend";
-    case Kind::kRules: return "list of rules";
-  }
-  return "text";
-}
-
-template <class C>
-std::string Option<C>::range() const {
-  switch (kind) {
-    case Kind::kChoice: return fmt::format("{}", fmt::join(choices, ", "));
-    case Kind::kInteger:
-    case Kind::kPort:
-    case Kind::kDuration:
-    case Kind::kBytes: {
-      const bool open = most == kAny || (kind == Kind::kDuration && most == kLongest);
-      if (open) return least == 0 ? "" : fmt::format("at least {}", number_text(kind, least));
-      return fmt::format("{} to {}", number_text(kind, least), number_text(kind, most));
-    }
-    default: return "";
-  }
-}
-template struct Option<NodeConfig>;
-template struct Option<AgentConfig>;
 
 const std::vector<Option<NodeConfig>>& node_options() {
   static const std::vector<Option<NodeConfig>> table = make_node_options();

@@ -9,8 +9,6 @@
 
 namespace kraken::config {
 
-struct Tree;
-
 struct Remote {
   std::string name;
   /// kraken: another cluster of ours, with which tags are kept the same. registry: any OCI registry. stock:
@@ -24,8 +22,8 @@ struct Remote {
   friend bool operator==(const Remote&, const Remote&) = default;
 };
 
-/// {name: {address, type, match, deletes, security}}, or as stock writes it {"host:port": [expression, ..]}.
-Result<std::vector<Remote>> remotes_of(const Tree& tree);
-Tree tree_of(const std::vector<Remote>& remotes);
+Fields fields(Remote& remote);
+/// Binds a map from names to remotes or, as Uber Kraken writes it, from "host:port" to lists of expressions.
+Binding binding_of(std::vector<Remote>& remotes);
 
 }  // namespace kraken::config

@@ -7,12 +7,11 @@
 #include <string>
 #include <vector>
 
+#include "config/fields_fwd.h"
 #include "src/base/clock.h"
 #include "src/base/error.h"
 
 namespace kraken::config {
-
-struct Tree;
 
 /// Of the tags that a rule matches in one repository. Each that is set keeps some; what none keeps goes.
 struct Keep {
@@ -43,10 +42,14 @@ struct ProtectRule {
   friend bool operator==(const ProtectRule&, const ProtectRule&) = default;
 };
 
-/// kInvalidArgument, with file and line.
-Result<std::vector<RetentionRule>> retention_of(const Tree& tree);
-Result<std::vector<ProtectRule>> protect_of(const Tree& tree);
-Tree tree_of(const std::vector<RetentionRule>& rules);
-Tree tree_of(const std::vector<ProtectRule>& rules);
+/// Every rule has this key, also a rule of `access`.
+Field repositories_field(std::vector<std::string>& patterns);
+
+Fields fields(Keep& keep);
+Fields fields(TagRule& rule);
+Fields fields(RetentionRule& rule);
+Fields fields(ProtectRule& rule);
+Binding binding_of(std::vector<RetentionRule>& rules);
+Binding binding_of(std::vector<ProtectRule>& rules);
 
 }  // namespace kraken::config

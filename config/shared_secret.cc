@@ -1,8 +1,8 @@
 #include "config/shared_secret.h"
 
-#include <algorithm>
-#include <cctype>
 #include <cstdlib>
+
+#include "config/text.h"
 
 namespace kraken::config {
 namespace {
@@ -14,8 +14,7 @@ constexpr const char* kOfExamples = "your-secret-key";
 
 Result<std::string> shared_secret(
     const std::function<std::optional<std::string>(const std::string& name)>& environment) {
-  std::string is_on = environment("ENABLE_AUTH").value_or("");
-  std::ranges::transform(is_on, is_on.begin(), [](unsigned char c) { return std::tolower(c); });
+  const std::string is_on = lower_case(environment("ENABLE_AUTH").value_or(""));
   if (is_on.empty() || is_on == "false") return std::string();
   if (is_on != "true") return fail(Code::kInvalidArgument, "ENABLE_AUTH is \"{}\"; it must be true or false", is_on);
   std::string secret = environment("AUTH_SECRET").value_or("");

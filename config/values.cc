@@ -2,12 +2,16 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cmath>
 #include <limits>
 #include <numeric>
 #include <utility>
 #include <vector>
+
+#include <boost/algorithm/string/case_conv.hpp>
+#include <boost/algorithm/string/trim.hpp>
+
+#include "src/base/number.h"
 
 namespace kraken::config {
 namespace {
@@ -44,19 +48,9 @@ constexpr Unit kTimeUnits[] = {
 constexpr std::array<Unit, 6> kByteUnits{
     {{"", 0}, {"K", 10}, {"M", 20}, {"G", 30}, {"T", 40}, {"P", 50}}};  // the size is a power of two here
 
-std::string_view trim(std::string_view text) {
-  while (!text.empty() && (text.front() == ' ' || text.front() == '\t')) text.remove_prefix(1);
-  while (!text.empty() && (text.back() == ' ' || text.back() == '\t')) text.remove_suffix(1);
-  return text;
-}
+std::string_view trim(std::string_view text) { return boost::trim_copy_if(text, [](char c) { return c == ' ' || c == '\t'; }); }
 
-std::string upper(std::string_view text) {
-  std::string out(text);
-  for (char& c : out) {
-    if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
-  }
-  return out;
-}
+std::string upper(std::string_view text) { return boost::to_upper_copy(std::string(text), std::locale::classic()); }
 
 const Unit* time_unit(std::string_view text) {
   std::string name = upper(trim(text));
@@ -71,8 +65,9 @@ bool is_bare_number(std::string_view text) { return !text.empty() && text.find_f
 bool take_number(std::string_view& text, std::uint64_t& whole, double& fraction) {
   const auto end = std::find_if(text.begin(), text.end(), [](char c) { return c < '0' || c > '9'; });
   const auto digits = static_cast<std::size_t>(end - text.begin());
-  if (digits == 0) return false;
-  if (std::from_chars(text.data(), text.data() + digits, whole).ec != std::errc{}) return false;
+  const auto number = parse_number<std::uint64_t>(text.substr(0, digits));
+  if (!number) return false;
+  whole = *number;
   text.remove_prefix(digits);
   fraction = 0;
   if (text.empty() || text.front() != '.') return true;
@@ -108,13 +103,8 @@ Result<bool> parse_boolean(std::string_view text) {
 }
 
 Result<std::uint64_t> parse_integer(std::string_view text) {
-  const std::string_view word = trim(text);
-  std::uint64_t value = 0;
-  const auto [end, ec] = std::from_chars(word.data(), word.data() + word.size(), value);
-  if (ec != std::errc{} || end != word.data() + word.size()) {
-    return fail(Code::kInvalidArgument, "\"{}\" is not a non-negative integer", text);
-  }
-  return value;
+  if (const auto value = parse_number<std::uint64_t>(trim(text))) return *value;
+  return fail(Code::kInvalidArgument, "\"{}\" is not a non-negative integer", text);
 }
 
 Result<Duration> parse_duration(std::string_view text) {
@@ -190,9 +180,8 @@ Result<DiskAmount> parse_disk_amount(std::string_view text) {
     KR_TRY(amount.bytes, parse_bytes(text));
     return amount;
   }
-  number = trim(number.substr(0, number.size() - 1));
-  const auto [end, ec] = std::from_chars(number.data(), number.data() + number.size(), amount.percent);
-  if (ec == std::errc{} && end == number.data() + number.size() && amount.percent >= 0 && amount.percent < 100) return amount;
+  amount.percent = parse_number<double>(trim(number.substr(0, number.size() - 1))).value_or(-1);
+  if (amount.percent >= 0 && amount.percent < 100) return amount;
   return fail(Code::kInvalidArgument, "\"{}\" is not a percentage below 100, such as 20% or 12.5%", text);
 }
 

@@ -1,15 +1,15 @@
 #pragma once
-// Shared by the settings of all backend types. Each type has a struct and two functions:
-//   fields(settings, each)  calls each(key, member) for every setting, to read or print it; a dot marks a section
-//   check(settings, type)   validates the settings and fills in defaults; `type` is the key below `backend`
+// These are shared by the settings of all backend types. Each type has a struct and two functions:
+//   fields(settings)       declares its keys (config/fields.h); a dot marks a section
+//   check(settings, type)  validates the settings and fills in defaults; `type` is the key below `backend`
+// Threads: plain values.
 
 #include <cstdint>
-#include <initializer_list>
 #include <string>
 #include <string_view>
-#include <type_traits>
 #include <vector>
 
+#include "config/fields_fwd.h"
 #include "src/base/clock.h"
 
 namespace kraken::config {
@@ -34,17 +34,23 @@ struct OutboundTls {
   friend bool operator==(const OutboundTls&, const OutboundTls&) = default;
 };
 
-template <class Settings, class Type>
-concept Is = std::is_same_v<std::remove_const_t<Settings>, Type>;
+/// No count among a backend's settings may exceed this.
+inline constexpr std::uint32_t kBackendCountMax = 100;
+
+// Several sections have these keys and values.
+Field name_path_field(std::string& member);
+Field root_directory_field(std::string& member);
+Field ca_field(std::string& member);
+Field tls_field(OutboundTls& tls);
+Field allow_redirect_field(std::vector<std::string>& hosts);
+Field plaintext_field(bool& member);
+Binding host_list_binding(std::vector<std::string>& hosts);
 
 /// Each message continues the words "backend entry".
 struct BackendCheck {
   std::string name;                // the backend's identity in metadata, unless the entry has a name
   std::vector<std::string> wrong;  // errors
 
-  /// Adds an error unless `value` is empty or one of `choices`.
-  void choice(std::string_view type, std::string_view key, const std::string& value,
-              std::initializer_list<std::string_view> choices);
   /// Each adds an error unless `value` is empty or has that form (config/address.h).
   void web_address(std::string_view key, const std::string& value);
   void host_and_port(std::string_view key, const std::string& value);

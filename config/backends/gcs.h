@@ -19,19 +19,7 @@ struct GcsBackend {
   friend bool operator==(const GcsBackend&, const GcsBackend&) = default;
 };
 
-void fields(Is<GcsBackend> auto& gcs, const auto& each) {
-  each("username", gcs.username);
-  each("bucket", gcs.bucket);
-  each("endpoint", gcs.endpoint);
-  each("root_directory", gcs.root_directory);
-  each("upload_part_size", gcs.upload_part_size);
-  each("name_path", gcs.name_path);
-  each("key_style", gcs.key_style);
-  each("credentials", gcs.credentials);
-  each("access_blob", gcs.access_blob);
-  each("access_file", gcs.access_file);
-}
-
+Fields fields(GcsBackend& gcs);
 BackendCheck check(GcsBackend& gcs, const std::string& type);
 
 }  // namespace kraken::config

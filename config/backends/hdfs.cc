@@ -2,13 +2,28 @@
 
 #include <fmt/format.h>
 
+#include <boost/algorithm/string/trim.hpp>
+
+#include "config/as.h"
+
 namespace kraken::config {
+
+Fields fields(HdfsBackend& hdfs) {
+  return {
+      {"namenodes", as::separated(as::list(hdfs.namenodes)), "WebHDFS addresses, as `HOST:PORT`."},
+      {"username", as::text(hdfs.username), "User to act as."},
+      root_directory_field(hdfs.root_directory),
+      name_path_field(hdfs.name_path),
+      {"upload_directory", as::text(hdfs.upload_directory), "Directory of unfinished uploads, below the root."},
+      {"delegation_token", as::path(hdfs.delegation_token), "File with a token that replaces `username`."},
+      {"https", as::flag(hdfs.https), "Connect with TLS."},
+      ca_field(hdfs.ca),
+  };
+}
 
 BackendCheck check(HdfsBackend& hdfs, const std::string&) {
   // "/root/" and "root" are one place.
-  std::string_view root = hdfs.root_directory;
-  while (root.starts_with('/')) root.remove_prefix(1);
-  while (root.ends_with('/')) root.remove_suffix(1);
+  const std::string root = boost::trim_copy_if(hdfs.root_directory, [](char c) { return c == '/'; });
   BackendCheck out{.name = fmt::format("hdfs:{}/{}", hdfs.namenodes.empty() ? "" : hdfs.namenodes.front(), root),
                    .wrong = {}};
   if (hdfs.namenodes.empty()) out.wrong.emplace_back("of type hdfs requires `namenodes`, a list of host:port");

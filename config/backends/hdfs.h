@@ -16,17 +16,7 @@ struct HdfsBackend {
   friend bool operator==(const HdfsBackend&, const HdfsBackend&) = default;
 };
 
-void fields(Is<HdfsBackend> auto& hdfs, const auto& each) {
-  each("namenodes", hdfs.namenodes);
-  each("username", hdfs.username);
-  each("root_directory", hdfs.root_directory);
-  each("name_path", hdfs.name_path);
-  each("upload_directory", hdfs.upload_directory);
-  each("delegation_token", hdfs.delegation_token);
-  each("https", hdfs.https);
-  each("ca", hdfs.ca);
-}
-
+Fields fields(HdfsBackend& hdfs);
 BackendCheck check(HdfsBackend& hdfs, const std::string& type);
 
 }  // namespace kraken::config

@@ -2,7 +2,17 @@
 
 #include <fmt/format.h>
 
+#include "config/as.h"
+
 namespace kraken::config {
+
+Fields fields(HttpBackend& http) {
+  return {
+      {"download_url", as::secret(http.download_url.text), "URL of a blob, with `%s` for its digest."},
+      {"download_timeout", as::duration(http.download_timeout), "Time until a response must begin; 0 is 30s."},
+      ca_field(http.ca),
+  };
+}
 
 BackendCheck check(HttpBackend& http, const std::string&) {
   const std::string& url = http.download_url.text;

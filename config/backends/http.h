@@ -12,12 +12,7 @@ struct HttpBackend {
   friend bool operator==(const HttpBackend&, const HttpBackend&) = default;
 };
 
-void fields(Is<HttpBackend> auto& http, const auto& each) {
-  each("download_url", http.download_url);
-  each("download_timeout", http.download_timeout);
-  each("ca", http.ca);
-}
-
+Fields fields(HttpBackend& http);
 BackendCheck check(HttpBackend& http, const std::string& type);
 
 }  // namespace kraken::config

@@ -14,13 +14,7 @@ struct HuggingFaceBackend {
   friend bool operator==(const HuggingFaceBackend&, const HuggingFaceBackend&) = default;
 };
 
-void fields(Is<HuggingFaceBackend> auto& hub, const auto& each) {
-  each("address", hub.address);
-  each("strip_prefix", hub.strip_prefix);
-  each("token_file", hub.token_file);
-  each("keep_deleted_tags", hub.keep_deleted_tags);
-}
-
+Fields fields(HuggingFaceBackend& hub);
 BackendCheck check(HuggingFaceBackend& hub, const std::string& type);
 
 }  // namespace kraken::config

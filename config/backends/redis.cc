@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "config/as.h"
 #include "config/values.h"
 
 namespace kraken::config {
@@ -10,6 +11,32 @@ std::vector<std::string> addresses_of(const RedisBackend& redis) {
   if (!redis.redis_cluster.addrs.empty()) return redis.redis_cluster.addrs;
   if (!redis.redis_sentinel.addrs.empty()) return redis.redis_sentinel.addrs;
   return {redis.redis.addr};
+}
+
+Fields fields(RedisBackend& redis) {
+  return {
+      {"redis.addr", as::text(redis.redis.addr), "A single server, as `HOST:PORT`."},
+      {"redis_cluster.addrs", as::separated(as::list(redis.redis_cluster.addrs)), "Some nodes of a Redis Cluster."},
+      {"redis_cluster.max_redirects", as::number(redis.redis_cluster.max_redirects, {0, kBackendCountMax}),
+       "Redirects to follow per command."},
+      {"username", as::text(redis.username), "User name."},
+      {"password", as::secret(redis.password.text), "Password."},
+      {"password_file", as::path(redis.password_file), "File with the password."},
+      {"ttl", as::duration(redis.ttl), "Lifetime of what is written; 0 is unlimited."},
+      {"part_size", as::bytes(redis.part_size), "Maximum size of one value."},
+      root_directory_field(redis.root_directory),
+      name_path_field(redis.name_path),
+      {"redis_sentinel.addrs", as::separated(as::list(redis.redis_sentinel.addrs)), "Addresses of the sentinels."},
+      {"redis_sentinel.master_name", as::text(redis.redis_sentinel.master_name), "Their name for the primary."},
+      {"redis_sentinel.username", as::text(redis.redis_sentinel.username), "User name at the sentinels."},
+      {"redis_sentinel.password", as::secret(redis.redis_sentinel.password.text), "Password at the sentinels."},
+      {"db", as::number(redis.db, {0, kBackendCountMax}), "Number of the database."},
+      {"tls", as::flag(redis.tls), "Connect with TLS. The entry's `tls` implies it."},
+      {"tls_name", as::text(redis.tls_name), "Name required in certificates. If empty, the dialed host."},
+      {"assume_durable", as::flag(redis.assume_durable), "With `durable: true`, never send `INFO` or `CONFIG`."},
+      {"replicas", as::number(redis.replicas, {0, kBackendCountMax}),
+       "With `assume_durable`, replicas that must acknowledge a write."},
+  };
 }
 
 BackendCheck check(RedisBackend& redis, const std::string& type) {

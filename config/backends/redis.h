@@ -40,28 +40,7 @@ struct RedisBackend {
   friend bool operator==(const RedisBackend&, const RedisBackend&) = default;
 };
 
-void fields(Is<RedisBackend> auto& redis, const auto& each) {
-  each("redis.addr", redis.redis.addr);
-  each("redis_cluster.addrs", redis.redis_cluster.addrs);
-  each("redis_cluster.max_redirects", redis.redis_cluster.max_redirects);
-  each("username", redis.username);
-  each("password", redis.password);
-  each("password_file", redis.password_file);
-  each("ttl", redis.ttl);
-  each("part_size", redis.part_size);
-  each("root_directory", redis.root_directory);
-  each("name_path", redis.name_path);
-  each("redis_sentinel.addrs", redis.redis_sentinel.addrs);
-  each("redis_sentinel.master_name", redis.redis_sentinel.master_name);
-  each("redis_sentinel.username", redis.redis_sentinel.username);
-  each("redis_sentinel.password", redis.redis_sentinel.password);
-  each("db", redis.db);
-  each("tls", redis.tls);
-  each("tls_name", redis.tls_name);
-  each("assume_durable", redis.assume_durable);
-  each("replicas", redis.replicas);
-}
-
+Fields fields(RedisBackend& redis);
 /// Those of the server, the cluster and the sentinels.
 std::vector<std::string> addresses_of(const RedisBackend& redis);
 BackendCheck check(RedisBackend& redis, const std::string& type);

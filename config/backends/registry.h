@@ -29,28 +29,7 @@ struct RegistryBackend {
   friend bool operator==(const RegistryBackend&, const RegistryBackend&) = default;
 };
 
-void fields(Is<RegistryBackend> auto& registry, const auto& each) {
-  each("address", registry.address);
-  each("timeout", registry.timeout);
-  each("strip_prefix", registry.strip_prefix);
-  each("aliases", registry.aliases);
-  each("keep_deleted_tags", registry.keep_deleted_tags);
-  each("security.basic.username", registry.username);
-  each("security.basic.password", registry.password);
-  each("security.basic.password_file", registry.password_file);
-  each("security.basic.identitytoken", registry.identity_token);
-  each("security.credsStore", registry.credential_helper);
-  each("security.realms", registry.realms);
-  each("security.passthrough", registry.passthrough);
-  each("security.tls.ca", registry.ca);
-  each("security.tls.cas", registry.cas);
-  each("security.tls.name", registry.tls_name);
-  each("security.tls.client.disabled", registry.plain);
-  each("security.tls.client.cert.path", registry.certificate);
-  each("security.tls.client.key.path", registry.key);
-  each("security.tls.client.passphrase.path", registry.passphrase);
-}
-
+Fields fields(RegistryBackend& registry);
 /// The errors in `security`, which remotes have too.
 std::vector<std::string> check_security(const RegistryBackend& registry);
 BackendCheck check(RegistryBackend& registry, const std::string& type);

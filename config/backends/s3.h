@@ -25,26 +25,7 @@ struct S3Backend {
   friend bool operator==(const S3Backend&, const S3Backend&) = default;
 };
 
-void fields(Is<S3Backend> auto& s3, const auto& each) {
-  each("username", s3.username);
-  each("region", s3.region);
-  each("bucket", s3.bucket);
-  each("endpoint", s3.endpoint);
-  each("disable_ssl", s3.disable_ssl);
-  each("force_path_style", s3.force_path_style);
-  each("root_directory", s3.root_directory);
-  each("upload_part_size", s3.upload_part_size);
-  each("upload_concurrency", s3.upload_concurrency);
-  each("name_path", s3.name_path);
-  each("credentials", s3.credentials);
-  each("aws_access_key_id", s3.aws_access_key_id);
-  each("aws_secret_access_key", s3.aws_secret_access_key);
-  each("aws_session_token", s3.aws_session_token);
-  each("sse", s3.sse);
-  each("sse_kms_key_id", s3.sse_kms_key_id);
-  each("storage_class", s3.storage_class);
-}
-
+Fields fields(S3Backend& s3);
 BackendCheck check(S3Backend& s3, const std::string& type);
 
 }  // namespace kraken::config

@@ -13,11 +13,7 @@ struct ShadowBackend {
   friend bool operator==(const ShadowBackend&, const ShadowBackend&);
 };
 
-void fields(Is<ShadowBackend> auto& shadow, const auto& each) {
-  each("active_backend", shadow.sides.at(0));
-  each("shadow_backend", shadow.sides.at(1));
-}
-
+Fields fields(ShadowBackend& shadow);
 BackendCheck check(ShadowBackend& shadow, const std::string& type);
 
 }  // namespace kraken::config

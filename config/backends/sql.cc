@@ -2,10 +2,24 @@
 
 #include <fmt/format.h>
 
+#include "config/as.h"
 #include "config/connection_string.h"
 #include "config/host.h"
 
 namespace kraken::config {
+
+Fields fields(SqlBackend& sql) {
+  return {
+      {"dialect", as::text(sql.dialect), "`mysql`, also for MariaDB, or `sqlite3`."},
+      {"connection_string", as::secret(sql.connection_string.text),
+       "`USER:PASSWORD@tcp(HOST:PORT)/DATABASE`, or SQLite's file."},
+      {"username", as::text(sql.username), "Selects credentials from Uber Kraken's `auth` section."},
+      {"user", as::text(sql.user), "Replaces the user in `connection_string`."},
+      {"password", as::secret(sql.password.text), "Password of `user`."},
+      ca_field(sql.ca),
+      {"debug_logging", as::flag(sql.debug_logging), "Log each statement."},
+  };
+}
 
 BackendCheck check(SqlBackend& sql, const std::string&) {
   BackendCheck out{.name = "sql:" + sql.dialect, .wrong = {}};

@@ -16,16 +16,7 @@ struct SqlBackend {
   friend bool operator==(const SqlBackend&, const SqlBackend&) = default;
 };
 
-void fields(Is<SqlBackend> auto& sql, const auto& each) {
-  each("dialect", sql.dialect);
-  each("connection_string", sql.connection_string);
-  each("username", sql.username);
-  each("user", sql.user);
-  each("password", sql.password);
-  each("ca", sql.ca);
-  each("debug_logging", sql.debug_logging);
-}
-
+Fields fields(SqlBackend& sql);
 BackendCheck check(SqlBackend& sql, const std::string& type);
 
 }  // namespace kraken::config

@@ -11,12 +11,7 @@ struct TestFsBackend {
   friend bool operator==(const TestFsBackend&, const TestFsBackend&) = default;
 };
 
-void fields(Is<TestFsBackend> auto& testfs, const auto& each) {
-  each("addr", testfs.addr);
-  each("root", testfs.root);
-  each("name_path", testfs.name_path);
-}
-
+Fields fields(TestFsBackend& testfs);
 BackendCheck check(TestFsBackend& testfs, const std::string& type);
 
 }  // namespace kraken::config

@@ -2,13 +2,19 @@
 
 #include <gmock/gmock.h>
 
-#include "config/tree.h"
+#include "config/fields.h"
 
 namespace kraken::config {
 namespace {
 
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
+
+Result<std::vector<Issuer>> issuers_of(const Tree& tree) {
+  std::vector<Issuer> issuers;
+  KR_CHECK(read_setting(binding_of(issuers), tree));
+  return issuers;
+}
 
 Result<std::vector<Issuer>> read(const std::string& entries) {
   const auto nothing = [](const std::string&) { return std::nullopt; };
@@ -21,11 +27,11 @@ std::string why_not(const std::string& entries) {
 }
 
 TEST(Issuers, HaveWhatIsUsual) {
-  const auto issuers = read("[{issuer: https://ci, audience: registry, jwks: https://ci/keys}]");
+  auto issuers = read("[{issuer: https://ci, audience: registry, jwks: https://ci/keys}]");
   ASSERT_TRUE(issuers) << issuers.error().detail;
   EXPECT_EQ(issuers->at(0).user, "sub");
   EXPECT_THAT(issuers->at(0).algorithms, ElementsAre("RS256", "ES256"));
-  EXPECT_EQ(issuers_of(tree_of(*issuers)).value(), *issuers);
+  EXPECT_EQ(issuers_of(binding_of(*issuers).printed).value(), *issuers);
 }
 
 TEST(Issuers, GiveTheirKeysOnlyToWhoeverCanKnowThem) {

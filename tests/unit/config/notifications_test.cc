@@ -76,7 +76,8 @@ TEST_F(NotificationsTest, AWrongOneKeepsTheNodeFromStarting) {
       {"{name: a, url: 'ftp://b'}", "must start with http://"},
       {"{name: a, url: 'http://b', pulls: often}", "pulls"},
       {"{name: a, url: 'http://b', ignore: {actions: [delet]}}", "unknown action"},
-      {"{name: a, url: 'http://b', pull: true}", "threshold, backoff, pulls, ignore"},
+      {"{name: a, url: 'http://b', pull: true}",
+       "valid keys are backoff, headers, ignore, name, plaintext, pulls, repositories, threshold, timeout, tls, url"},
   };
   for (const auto& [endpoint, sentence] : cases) {
     const auto loaded = load("notifications: {endpoints: [" + endpoint + "]}");

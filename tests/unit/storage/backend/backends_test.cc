@@ -114,10 +114,10 @@ TEST_F(BackendsTest, ARedisPrintsAsItWasWrittenAndNoPassword) {
   const auto redis =
       entries("[{namespace: .*, backend: {redis_blob: {redis: {addr: 'a:1'}, password: word, tls: true, ttl: 30d}}}]");
   config::Tree tree;
-  tree.at_path("backends") = config::tree_of(redis);
+  tree.at_path("backends") = test::print_entries(redis);
   const std::string printed = config::to_yaml(tree);
   EXPECT_FALSE(printed.contains("word\n")) << printed;
-  auto again = config::backends_of(*config::parse_tree(printed, "printed", {}).value().find("backends")).value();
+  auto again = test::read_entries(*config::parse_tree(printed, "printed", {}).value().find("backends")).value();
   ASSERT_EQ(again.size(), 1U) << printed;
   auto& settings = std::get<config::RedisBackend>(again[0].settings);
   EXPECT_EQ(settings.password.text, "***");
@@ -135,9 +135,9 @@ TEST_F(BackendsTest, WhatAnEntrySaysOfItsConnectionsPrintsAsItWasWritten) {
   EXPECT_TRUE(read[0].ignored.empty());
   EXPECT_EQ(read[0].concurrency, 3U);
   config::Tree tree;
-  tree.at_path("backends") = config::tree_of(read);
+  tree.at_path("backends") = test::print_entries(read);
   const auto printed = config::parse_tree(config::to_yaml(tree), "printed", {}).value();
-  EXPECT_EQ(config::backends_of(*printed.find("backends")).value(), read);
+  EXPECT_EQ(test::read_entries(*printed.find("backends")).value(), read);
   for (const char* wrong : {"concurrency: 0", "concurrency: many", "concurrency: 257", "allow_redirect: [10.0.0.0/40]",
                             "allow_redirect: ['http://a/']"}) {
     EXPECT_FALSE(

@@ -22,6 +22,7 @@
 #include "storage/backend/gcs/gcs.h"
 #include "tests/unit/clocks.h"
 #include "tests/unit/src/net/tls_server.h"
+#include "tests/unit/storage/backend/entries.h"
 #include "tests/unit/temporary_folder.h"
 
 namespace kraken::backend {
@@ -309,7 +310,7 @@ TEST(GcsSettings, WantALoginUnlessTheServiceIsAnEmulator) {
 Result<std::vector<config::Backend>> entries_of(const std::string& yaml) {
   config::Tree tree = config::parse_tree(yaml, "node.yaml", {}).value();
   config::take_stock_names(tree, config::Role::kNode);
-  return config::backends_of(*tree.find("backends"));
+  return test::read_entries(*tree.find("backends"));
 }
 
 TEST(GcsSettings, AreStocksAndNoSecretIsPrinted) {
@@ -328,7 +329,7 @@ auth: {gcs: {u: {gcs: {access_blob: hidden}}}}
   EXPECT_EQ(settings.access_blob.text, "hidden");
   EXPECT_EQ(settings.upload_part_size, 16U << 20);
   config::Tree file;
-  file.at_path("backends") = config::tree_of(entries);
+  file.at_path("backends") = test::print_entries(entries);
   EXPECT_THAT(config::to_yaml(file), ::testing::AllOf(HasSubstr("***"), Not(HasSubstr("hidden"))));
 }
 

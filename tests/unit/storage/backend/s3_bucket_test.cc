@@ -70,7 +70,7 @@ TEST(S3Settings, AreStocksAndNoSecretIsPrinted) {
   EXPECT_EQ(settings.upload_part_size, 16U << 20);
   EXPECT_EQ(settings.upload_concurrency, 10U);
   config::Tree file;
-  file.at_path("backends") = config::tree_of(entries);
+  file.at_path("backends") = test::print_entries(entries);
   const std::string printed = config::to_yaml(file);
   EXPECT_THAT(printed, HasSubstr("***"));
   EXPECT_THAT(printed, Not(HasSubstr("hidden")));

@@ -190,10 +190,10 @@ TEST(ShadowSettings, NestAndPrintAsTheyWereWritten) {
   EXPECT_TRUE(read[0].keeps_tags());
   EXPECT_FALSE(read[0].keeps_blobs());
   config::Tree printed;
-  printed.at_path("backends") = config::tree_of(read);
+  printed.at_path("backends") = test::print_entries(read);
   EXPECT_THAT(config::to_yaml(printed), HasSubstr("docker_tag"));
   const auto again = config::parse_tree(config::to_yaml(printed), "printed", {}).value();
-  auto same = config::backends_of(*again.find("backends")).value();
+  auto same = test::read_entries(*again.find("backends")).value();
   config::Backend& sql = std::get<config::ShadowBackend>(same[0].settings).sides[1];
   EXPECT_EQ(std::get<config::SqlBackend>(sql.settings).connection_string.text, "***");
   sql = std::get<config::ShadowBackend>(read[0].settings).sides[1];

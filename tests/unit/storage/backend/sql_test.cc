@@ -190,7 +190,7 @@ TEST_F(SqlTest, APasswordIsNeverShown) {
   EXPECT_EQ(read[0].name, "sql:mysql/db/kraken");
   EXPECT_NE(errors, "");
   config::Tree file;
-  file.at_path("backends") = config::tree_of(read);
+  file.at_path("backends") = test::print_entries(read);
   const std::string shown = config::to_yaml(file) + errors;
   EXPECT_THAT(shown, HasSubstr("***"));
   EXPECT_THAT(shown, Not(HasSubstr("hidden")));

@@ -146,8 +146,7 @@ TEST_F(CertificatesTest, WhatCannotBeMeantIsSaid) {
   EXPECT_THAT(wrong("{ca: a}"), IsEmpty());
   EXPECT_THAT(wrong("{cert: a}"), HasSubstr("remove one"));
   EXPECT_THAT(wrong("{key: a}"), HasSubstr("tls.key without tls.cert"));
-  EXPECT_THAT(wrong("{certificate: a}"),
-              HasSubstr("tls key \"certificate\"; tls takes the file paths `ca`, `cert` and `key`"));
+  EXPECT_THAT(wrong("{certificate: a}"), HasSubstr("unknown key \"tls.certificate\"; valid keys are ca, cert, key"));
   EXPECT_THAT(wrong("a"), HasSubstr("has an invalid `tls`"));
   EXPECT_THAT(test::errors_in_entries("[{namespace: .*, backend: {testfs: {addr: 'a:1'}}, tls: {ca: a}}]"),
               HasSubstr("the testfs backend does not use TLS"));
