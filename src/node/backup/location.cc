@@ -181,25 +181,28 @@ net::Task<std::vector<Listed>> Location::list() const {
   co_return sets;
 }
 
-net::Task<Set> Location::select() const {
-  const Request& request = job_->request;
+Result<Set> select_set(const std::vector<Listed>& sets, const Request& request, std::string_view location) {
   const auto until = request.at.empty() ? UINT64_MAX : parse_unix(request.at, "%Y-%m-%dT%H:%M:%SZ");
   if (!until)
-    co_return fail(Code::kInvalidArgument, "invalid time \"{}\"; use UTC, such as 2026-03-01T14:00:00Z", request.at);
-  KR_CO_TRY(const auto sets, co_await list());
+    return fail(Code::kInvalidArgument, "invalid time \"{}\"; use UTC, such as 2026-03-01T14:00:00Z", request.at);
   // A damaged set is reported, never passed over: the next one has older data.
   const auto newest = std::ranges::find_if(sets, [&](const Listed& one) {
     return !one.is_incomplete() && (one.set ? one.set->summary.finished_at : one.started_at) <= *until;
   });
   const auto chosen = request.id.empty() ? newest : std::ranges::find(sets, request.id, &Listed::id);
   if (chosen == sets.end())
-    co_return fail(Code::kNotFound, "{} has no {}{}; see `kraken backup ls`", name_,
-                   request.id.empty() ? "complete backup" : "backup " + request.id,
-                   request.at.empty() ? "" : " from before " + request.at);
+    return fail(Code::kNotFound, "{} has no {}{}; see `kraken backup ls`", location,
+                request.id.empty() ? "complete backup" : "backup " + request.id,
+                request.at.empty() ? "" : " from before " + request.at);
   if (chosen->is_incomplete())
-    co_return fail(Code::kCorrupt, "backup {} is incomplete because it was interrupted; {}", chosen->id,
-                   newest == sets.end() ? "there is no complete one" : "the newest complete one is " + newest->id);
-  co_return chosen->set;
+    return fail(Code::kCorrupt, "backup {} is incomplete because it was interrupted; {}", chosen->id,
+                newest == sets.end() ? "there is no complete one" : "the newest complete one is " + newest->id);
+  return chosen->set;
+}
+
+net::Task<Set> Location::select() const {
+  KR_CO_TRY(const auto sets, co_await list());
+  co_return select_set(sets, job_->request, name_);
 }
 
 net::Task<Part> Location::read_part(std::string id, PartInfo info) const {

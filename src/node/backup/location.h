@@ -31,6 +31,9 @@ struct Listed {
   std::string_view state() const;
 };
 
+/// Returns the complete set that the request selects. `sets` is newest first, and errors name `location`.
+Result<Set> select_set(const std::vector<Listed>& sets, const Request& request, std::string_view location);
+
 /// A set's parts, downloaded and verified.
 struct Contents {
   Parts repositories, blobs, aliases, settings;

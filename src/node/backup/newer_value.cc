@@ -1,6 +1,5 @@
 #include "src/node/backup/newer_value.h"
 
-#include "src/node/blobs/backends/backend_versions.h"
 #include "src/node/metadata/tag_history.h"
 
 namespace kraken::backup {
@@ -25,23 +24,27 @@ net::Task<bool> is_older(Job& job, const backend::Place& place, const TagValues&
 
 }  // namespace
 
+std::optional<Newer> newer_by_version(const TagValues& tag, std::uint64_t own,
+                                      const std::optional<blobs::BackendVersion>& version, bool backend_deletes) {
+  const bool is_later = version && version->number > own;
+  // A backend that takes no deletes keeps the tag.
+  if (is_later && version->is_delete && (!tag.there || (!backend_deletes && tag.there == version->digest)))
+    return tag.restored.tombstone ? Newer::kNeither : Newer::kBackendDelete;
+  if (tag.are_equal()) return Newer::kNeither;
+  if (!tag.there) return Newer::kBackup;
+  if (version && !version->is_delete && version->digest == *tag.there)
+    return is_later ? Newer::kBackendValue : Newer::kBackup;
+  return std::nullopt;
+}
+
 net::Task<Newer> newer_value(Job& job, const backend::Place& place, TagValues tag, bool had_versions) {
-  const bool is_live = !tag.restored.tombstone;
-  const bool is_equal = is_live ? tag.there == tag.restored.digest : !tag.there;
-  if (is_equal && (place.deletes || !is_live)) co_return Newer::kNeither;
+  if (tag.are_equal() && (place.deletes || tag.restored.tombstone)) co_return Newer::kNeither;
 
   const blobs::BackendVersions versions(*job.cluster.backends, job.metadata);
   KR_CO_TRY(const auto version, co_await versions.read(tag.name.repository, tag.name.tag));
   KR_CO_TRY(const auto history, co_await metadata::recorded_history(job.metadata, tag.name));
   const std::uint64_t own = history.events.empty() ? tag.restored.provenance.time_ms : history.version();
-  const bool is_later = version && version->number > own;
-  // A backend that takes no deletes keeps the tag.
-  if (is_later && version->is_delete && (!tag.there || (!place.deletes && tag.there == version->digest)))
-    co_return is_live ? Newer::kBackendDelete : Newer::kNeither;
-  if (is_equal) co_return Newer::kNeither;
-  if (!tag.there) co_return Newer::kBackup;
-  if (version && !version->is_delete && version->digest == *tag.there)
-    co_return is_later ? Newer::kBackendValue : Newer::kBackup;
+  if (const auto newer = newer_by_version(tag, own, version, place.deletes)) co_return *newer;
 
   const bool was_pending = had_versions && versions.covers(tag.name.repository) && (!version || version->number < own);
   KR_CO_TRY(const bool is_stale, co_await is_older(job, place, tag, history, was_pending));

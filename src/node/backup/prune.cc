@@ -1,3 +1,5 @@
+#include "src/node/backup/prune.h"
+
 #include "src/node/backup/digest_set.h"
 #include "src/node/backup/operations.h"
 #include "src/node/backup/state.h"
@@ -6,34 +8,6 @@ namespace kraken::backup {
 namespace {
 
 constexpr std::uint64_t kDaySeconds = 24 * 3600;
-
-struct PrunePlan {
-  std::vector<Listed> kept;
-  std::vector<std::string> expired;
-};
-
-/// `sets` is newest first.
-PrunePlan plan_pruning(std::vector<Listed> sets, std::uint64_t keep_last, std::uint64_t keep_days) {
-  PrunePlan plan;
-  const std::uint64_t now = unix_now();
-  std::uint64_t good = 0;
-  bool has_verified = false, has_complete = false;
-  for (Listed& one : sets) {
-    const std::uint64_t age_days = (now - std::min(now, one.started_at)) / kDaySeconds;
-    const bool is_good = one.set && !one.damaged;
-    bool keep = good < std::max<std::uint64_t>(keep_last, 1) || age_days < keep_days;
-    if (is_good && one.verified_at != 0 && !std::exchange(has_verified, true)) keep = true;
-    if (is_good && !one.set->summary.is_partial() && !std::exchange(has_complete, true)) keep = true;
-    if (one.is_incomplete()) keep = good == 0 && age_days == 0;  // the next backup will reuse its blobs
-    good += is_good ? 1 : 0;
-    if (keep) {
-      plan.kept.push_back(std::move(one));
-    } else {
-      plan.expired.push_back(one.id);
-    }
-  }
-  return plan;
-}
 
 struct Sweep {
   Job& job;
@@ -79,12 +53,34 @@ struct Sweep {
 
 }  // namespace
 
+PrunePlan plan_pruning(std::vector<Listed> sets, PrunePolicy policy, std::uint64_t now) {
+  PrunePlan plan;
+  std::uint64_t good = 0;
+  bool has_verified = false, has_complete = false;
+  for (Listed& one : sets) {
+    const std::uint64_t age_days = (now - std::min(now, one.started_at)) / kDaySeconds;
+    const bool is_good = one.set && !one.damaged;
+    bool keep = good < std::max<std::uint64_t>(policy.keep_last, 1) || age_days < policy.keep_days;
+    if (is_good && one.verified_at != 0 && !std::exchange(has_verified, true)) keep = true;
+    if (is_good && !one.set->summary.is_partial() && !std::exchange(has_complete, true)) keep = true;
+    if (one.is_incomplete()) keep = good == 0 && age_days == 0;  // the next backup will reuse its blobs
+    good += is_good ? 1 : 0;
+    if (keep) {
+      plan.kept.push_back(std::move(one));
+    } else {
+      plan.expired.push_back(one.id);
+    }
+  }
+  return plan;
+}
+
 net::Task<PruneResult> prune(Job& job) {
   const config::Backup& settings = job.cluster.config.backup;
   KR_CO_TRY(const Location location, co_await Location::open(job, Location::Access::kChange));
   KR_CO_TRY(const auto sets, co_await location.list());
-  const PrunePlan plan = plan_pruning(sets, job.request.keep_last.value_or(settings.keep_last),
-                                      job.request.keep_days.value_or(settings.keep_days));
+  const PrunePolicy policy{.keep_last = job.request.keep_last.value_or(settings.keep_last),
+                           .keep_days = job.request.keep_days.value_or(settings.keep_days)};
+  const PrunePlan plan = plan_pruning(sets, policy, unix_now());
   const auto expires = [&](const std::string& id) { return std::ranges::count(plan.expired, id) > 0; };
 
   Sweep sweep{
