@@ -11,8 +11,10 @@ from pathlib import Path
 import pytest
 
 from tests.support.harness import ROOT, Cluster, Production
+from tests.support.harness.cluster import SANITIZED
 from tests.support.harness.plugin import FAILED
 from tests.support.harness.pool import Pool
+from tests.support.harness.prerequisites import MissingPrerequisite
 from tests.support.harness.tools import Tools
 
 Cluster.shards = 8  # a test that depends on the number passes its own
@@ -28,6 +30,13 @@ def build(pytestconfig: pytest.Config) -> Path:
 def tools(pytestconfig: pytest.Config, build: Path) -> Tools:
     """The shims and helper programs in the build directory."""
     return Tools(build, pytestconfig.option.kraken)
+
+
+@pytest.fixture(scope="session", autouse=True)
+def remote_commands(tools: Tools) -> None:
+    """The quickstart's build and the sanitizers' have no shim, and there commands connect from 127.0.0.1."""
+    with contextlib.suppress(MissingPrerequisite):
+        Cluster.client_shim = "" if SANITIZED else tools.remote_client
 
 
 @pytest.fixture(scope="session")

@@ -13,6 +13,8 @@ pytestmark = [pytest.mark.long, pytest.mark.alone, pytest.mark.timeout(3600)]
 class Emulated(Production):
     """qemu-user lacks sock_diag, so an agent cannot tell root from other accounts."""
 
+    client_shim = ""  # it is built for this machine
+
     def agent_section(self, agent):
         return f"{super().agent_section(agent)}  trusted_networks: [127.0.0.0/8]\n"
 

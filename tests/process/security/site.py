@@ -70,7 +70,7 @@ class Site(Production):
     def cli(self, *arguments: str, stdin: str = "", **environment: str) -> subprocess.CompletedProcess[str]:
         """Runs a command in exactly this environment, or by default as the administrator."""
         environment = environment or {"KRAKEN_HOST": self.node.host, **self.cli_environment}
-        return subprocess.run([self.kraken, *arguments], env=environment, input=stdin, capture_output=True, text=True, timeout=60, check=False)
+        return self.run_command(arguments, environment, input=stdin, capture_output=True, timeout=60)
 
     def tls_dir(self, process: Process) -> str:
         return f"{process.folder}/tls" if process.role == "agent" else self._certify_node(process)

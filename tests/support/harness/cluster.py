@@ -10,7 +10,7 @@ import sys
 import tempfile
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Self
+from typing import Any, Self
 
 from tests.support.harness.client import UNREACHABLE
 from tests.support.harness.environment import isolated_environment
@@ -31,6 +31,7 @@ class Cluster:
     """
 
     shards = DEFAULT_SHARDS  # tests/conftest.py lowers it
+    client_shim = ""  # libremote_client.so; tests/conftest.py sets it if it is built
 
     def __init__(
         self,
@@ -92,10 +93,15 @@ class Cluster:
     def agent_section(self, agent: Process) -> str:
         return f"agent:\n  host: {agent.host}\n"
 
+    def run_command(self, arguments: Sequence[str], environment: dict[str, str], **options: Any) -> subprocess.CompletedProcess[str]:
+        """Runs kraken as on another host: it does not connect from 127.0.0.1, which nodes exempt from client certificates."""
+        preload = {"LD_PRELOAD": self.client_shim} if self.client_shim else {}
+        return subprocess.run([self.kraken, *arguments], env=preload | environment, text=True, check=False, **options)
+
     def run(self, *arguments: str) -> subprocess.CompletedProcess[str]:
         """Runs a kraken command as an administrator, by default against the first node. `stdout` includes standard error."""
         environment = {**isolated_environment(), "KRAKEN_HOST": self.nodes[0].host if self.nodes else "", **self.cli_environment}
-        result = subprocess.run([self.kraken, *arguments], env=environment, input="", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+        result = self.run_command(arguments, environment, input="", stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         assert "Sanitizer" not in result.stdout, result.stdout
         return result
 

@@ -27,6 +27,7 @@ class Tools:
     forget_unsynced = Artifact("tests/support/fault/libforget_unsynced.so")
     history_check = Artifact("tests/support/history/history_check")
     nemesis_shim = Artifact("tests/process/nemesis/libnemesis_shim.so")
+    remote_client = Artifact("tests/support/fault/libremote_client.so")
     silent_names = Artifact("tests/support/fault/libsilent_names.so")
     unit_storage_backend = Artifact("tests/unit/storage/backend/unit_storage_backend")
 
