@@ -1,64 +1,31 @@
-#include <CLI/CLI.hpp>
-
-#include "src/base/assert.h"
-#include "tools/cluster/backup_command.h"
 #include "tools/command.h"
-#include "tools/diagnose/commands.h"
+
+#include <boost/preprocessor/cat.hpp>
+
+// A name in a section stands for the function `Commands <name>_commands()`, which a file below tools defines.
+#define KR_ADD_COMMANDS(r, data, name)                  \
+  extern Commands BOOST_PP_CAT(name, _commands)(); \
+  sections.back().lists.push_back(BOOST_PP_CAT(name, _commands));
+#define KR_HELP_SECTION(heading, ...) \
+  sections.push_back({heading, {}});  \
+  KR_FOR_EACH(KR_ADD_COMMANDS, , __VA_ARGS__)
 
 namespace kraken::tools {
 
-void add_commands(CLI::App& app, Invocation& invocation) {
-  add_serve(app, invocation);
-  add_node(app, invocation);
-  add_agent(app, invocation);
-  add_config(app, invocation);
-  add_runtime(app, invocation);
-  add_push(app, invocation);
-  add_pull(app, invocation);
-  add_repo(app, invocation);
-  add_tag(app, invocation);
-  add_preheat(app, invocation);
-  add_status(app, invocation);
-  add_health(app, invocation);
-  add_top(app, invocation);
-  add_events(app, invocation);
-  add_doctor(app, invocation);
-  add_explain(app, invocation);
-  add_swarm(app, invocation);
-  add_canary(app, invocation);
-  add_tune(app, invocation);
-  add_inspect(app, invocation);
-  add_debug(app, invocation);
-  add_help(app, invocation);
-  add_gc(app, invocation);
-  add_retention(app, invocation);
-  add_cache(app, invocation);
-  add_backend(app, invocation);
-  add_replicate(app, invocation);
-  add_job(app, invocation);
-  add_task(app, invocation);
-  add_ring(app, invocation);
-  add_rollout(app, invocation);
-  add_heal(app, invocation);
-  add_repair(app, invocation);
-  add_backup(app, invocation);
-  add_login(app, invocation);
-  add_user(app, invocation);
-  add_group(app, invocation);
-  add_grant(app, invocation);
-  add_revoke(app, invocation);
-  add_token(app, invocation);
-  add_cert(app, invocation);
-  add_usage(app, invocation);
-  add_block(app, invocation);
-  add_testfs(app, invocation);
-  add_routes(app, invocation);
-  add_manual(app, invocation);
-}
-
-CLI::App* add_command(CLI::App& above, const std::string& name, const std::string& help, std::string_view group) {
-  KR_ASSERT(group.empty() == (above.get_parent() != nullptr));
-  return above.add_subcommand(name, help)->group(group.empty() ? "Subcommands" : std::string(group));
+std::vector<HelpSection> help_sections() {
+  std::vector<HelpSection> sections;
+  KR_HELP_SECTION("Set up and run", serve, daemon, config, from_env, zone, schema, runtime, unpack)
+  KR_HELP_SECTION("Images, models and files", transfer, catalog, repository, preheat)
+  KR_HELP_SECTION("Monitor and diagnose", status, health, top, events, doctor, explain_pull, explain_access, swarm, canary, tune, inspect, debug, help)
+  KR_HELP_SECTION("Storage and background work", gc, retention, cache, backend, replicate, job, task)
+  KR_HELP_SECTION("Change and recover a cluster", ring, rollout, rollout_next, rollout_check, heal, repair, backup)
+  KR_HELP_SECTION("Access control", login, user, grant, token, cert, cert_automation, cert_token, cert_revoke, cert_show)
+  KR_HELP_SECTION("Quotas and blocks", usage, block)
+  KR_HELP_SECTION("Other", testfs, routes, manual)
+  return sections;
 }
 
 }  // namespace kraken::tools
+
+#undef KR_HELP_SECTION
+#undef KR_ADD_COMMANDS

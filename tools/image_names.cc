@@ -1,8 +1,6 @@
 #include "tools/image_names.h"
 
-#include <re2/re2.h>
-
-#include <CLI/CLI.hpp>
+#include <algorithm>
 
 #include "src/api/messages/common.h"
 #include "src/api/teams.h"
@@ -16,34 +14,39 @@ bool begins_with_host(const std::string& name) {
   return slash != std::string::npos && (name.find_first_of(".:") < slash || name.starts_with("localhost/"));
 }
 
-void translate_image_names(CLI::App& command) {
-  const CLI::Option* const host = command.get_option_no_throw("--host");
-  if (host == nullptr) return;
-  for (CLI::Option* option : command.get_options()) {
-    std::vector<std::string> names = option->results();
-    if (option->get_type_name() != kImageName || std::ranges::none_of(names, begins_with_host)) continue;
-    const AdminSession cluster(host->count() > 0 ? host->results().back() : "");
-    for (std::string& name : names) {
-      if (!begins_with_host(name)) continue;
-      // After an error, the command meets it too.
-      if (const auto stored = cluster.call(api::kCatalog.stored_name({name}))) name = stored->name;
-    }
-    option->clear();
-    option->add_result(std::move(names));
-    option->run_callback();
-  }
+std::string stored_name(const AdminSession& cluster, const std::string& name) {
+  if (!begins_with_host(name)) return name;
+  const auto stored = cluster.call(api::kCatalog.stored_name({name}));
+  return stored ? stored->name : name;
 }
 
-std::string with_pod_names(std::string text) {
-  static const RE2 with_port(fmt::format(R"(\b{}([a-z0-9.-]+)-(\d{{2,5}})/)", backend::kUpstreamSelector));
-  static const RE2 without_port(fmt::format(R"(\b{}([a-z0-9.-]+)/)", backend::kUpstreamSelector));
-  static const RE2 backend(R"((^|\s)~(registry|huggingface):)");
-  if (text.contains(backend::kUpstreamSelector)) {
-    RE2::GlobalReplace(&text, with_port, R"(\1:\2/)");
-    RE2::GlobalReplace(&text, without_port, R"(\1/)");
+std::string pod_name(std::string_view stored) {
+  if (stored.starts_with("~registry:") || stored.starts_with("~huggingface:")) return std::string(stored.substr(1));
+  if (!stored.starts_with(backend::kUpstreamSelector)) return std::string(stored);
+  std::string name(stored.substr(backend::kUpstreamSelector.size()));
+  const std::size_t slash = name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-");
+  if (slash == 0 || slash == std::string::npos || name[slash] != '/') return std::string(stored);
+  // A dash and two to five digits at the end of the host stand for its port.
+  const std::size_t dash = name.find_last_not_of("0123456789", slash - 1);
+  if (dash != std::string::npos && dash > 0 && name[dash] == '-' && slash - dash > 2 && slash - dash <= 6)
+    name[dash] = ':';
+  return name;
+}
+
+std::string join_pod_names(const std::vector<std::string>& stored, std::string_view separator) {
+  std::vector<std::string> names(stored.size());
+  std::ranges::transform(stored, names.begin(), pod_name);
+  return fmt::to_string(fmt::join(names, separator));
+}
+
+std::string quote_node(std::string_view sentence) {
+  std::string quoted;
+  while (!sentence.empty()) {
+    const std::size_t length = std::min(sentence.find_first_of(" \t\n\"'`([,=:/"), sentence.size() - 1) + 1;
+    quoted += pod_name(sentence.substr(0, length));
+    sentence.remove_prefix(length);
   }
-  if (text.contains('~')) RE2::GlobalReplace(&text, backend, R"(\1\2:)");
-  return text;
+  return quoted;
 }
 
 }  // namespace kraken::tools

@@ -1,26 +1,26 @@
 #pragma once
-// People know a mirrored image by the name in a pod's specification, HOST/NAME. Nodes store it under another. This is
-// the one place that translates. Threads: main.
+// People know a mirrored image by the name in a pod's specification, HOST/NAME, and nodes store it under another. Text
+// shows the former, and JSON keeps the latter. Arguments of the type arg::kImage go the other way. Threads: main.
 
 #include <string>
-
-namespace CLI {
-class App;
-}
+#include <string_view>
+#include <vector>
 
 namespace kraken::tools {
 
-/// The type of every option that takes a repository, an image or a pattern of them.
-inline constexpr const char* kImageName = "NAME";
+class AdminSession;
 
-/// By Docker's rule.
+/// It follows Docker's rule.
 bool begins_with_host(const std::string& name);
 
-/// Gives the parsed command's options of that type the names that the cluster has for them. Blocks, if a name begins
-/// with a host.
-void translate_image_names(CLI::App& command);
+/// Asks the cluster if the name begins with a host. After an error it returns `name`, and the command meets that error.
+std::string stored_name(const AdminSession& cluster, const std::string& name);
 
-/// For text that people read. JSON keeps the stored names.
-std::string with_pod_names(std::string text);
+/// Returns the name that people use for a stored repository, image, pattern or backend.
+std::string pod_name(std::string_view stored);
+std::string join_pod_names(const std::vector<std::string>& stored, std::string_view separator);
+
+/// A node's errors and explanations arrive as sentences. This returns one with pod_name applied to each name in it.
+std::string quote_node(std::string_view sentence);
 
 }  // namespace kraken::tools

@@ -1,5 +1,6 @@
 #pragma once
-// Every user of a host can read a process's arguments.
+// Hides secrets in the arguments of this process, which every user of the host can read.
+// Threads: main, before any other starts.
 
 #include <span>
 
