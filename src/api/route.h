@@ -1,12 +1,8 @@
 #pragma once
 // The vocabulary of route declarations, and the client's side of a typed route. Threads: plain values.
 
-#include <optional>
-#include <string>
-#include <vector>
-
-#include "http/route.h"
-#include "src/base/message.h"
+#include "src/api/response.h"
+#include "src/base/clock.h"
 
 namespace kraken::api {
 
@@ -40,51 +36,105 @@ inline constexpr std::string_view kThisNode = "scope=node";
 
 /// The response of a route that starts a job: JSON lines.
 struct JobOutput;
+/// The response of a route whose handler streams it.
+struct Stream;
+
+/// Tells a transport what a slow response says about its server.
+enum class Pace : std::uint8_t {
+  kNormal,
+  kHeld,   // the server may wait for something before it responds
+  kQuick,  // the caller soon falls back on something else
+  kProbe,  // the request tests the server, so it also goes to one that seems to be down
+};
+
+struct Limits {
+  std::size_t body_bytes = 16 << 10;  // of the request
+  std::size_t response_bytes = 8 << 20;
+  Duration timeout{};  // zero: that of the transport
+  Pace pace = Pace::kNormal;
+  bool is_optional = false;  // the caller has another way, so it gives up early on silent servers
+};
 
 /// A request that is ready to be sent.
 struct Request {
   http::Method method;
   http::Ports ports;
   std::string target;
+  http::Headers headers = {};
   std::string body = {};
+  Limits limits;
 
-  /// REQUIRES: the route has one method.
-  explicit Request(const Route& route);
+  /// Takes the first of the route's methods.
+  explicit Request(const Route& route, const Limits& bounds = {});
   /// Fills the path's capture of that name, or else adds a query parameter.
   void set(std::string_view name, const std::string& value);
+  Duration timeout_or(Duration usual) const { return limits.timeout == Duration() ? usual : limits.timeout; }
 };
 
+/// A transport sends it, and gives what comes back to `read_response<Response>`.
 template <class Response>
 struct Call : Request {
   using Request::Request;
 };
 
-/// `Parameters` is a message (src/base/message.h) of strings, numbers and flags, or void. `Response` is a message, or
-/// std::string for plain text.
-template <class Parameters, class Response>
-struct Typed : Route {
-  int indent = -1;  // of the JSON
+/// Where a route's path has the capture of that name. The size is zero if it has none.
+struct Capture {
+  std::size_t at = 0, size = 0;
+  bool keeps_slashes = false;
+};
+Capture find_capture(std::string_view path, std::string_view name);
 
-  template <class Given = Parameters>
-    requires std::same_as<Given, Parameters>
-  Call<Response> operator()(const Given& parameters, std::string body = {}) const {
-    Call<Response> call(*this);
-    parameters.fields([&]<class T>(const char* name, const T& value, Presence presence = Presence::kSparse) {
-      if (presence == Presence::kSparse && value == T()) return;
-      if constexpr (requires { *value; }) {
-        call.set(name, fmt::to_string(value.value()));
-      } else {
-        call.set(name, fmt::to_string(value));
-      }
-    });
-    call.body = std::move(body);
+/// Stands for void where a value is needed.
+struct Nothing {};
+
+/// A route with the types of its messages. Calling it makes the request.
+///
+/// `Parameters` is void, or a struct with `fields` (the captures of the path and the query), `headers`, or both. Their
+/// members are strings, unsigned numbers, flags, Textual types, or optionals of these. codec.h says what a `Body` may
+/// be, and response.h what a `Response` may be.
+template <class Parameters, class Response, class Body = void>
+struct Typed : Route {
+  using Given = std::conditional_t<std::is_void_v<Parameters>, Nothing, Parameters>;
+  using GivenBody = std::conditional_t<std::is_void_v<Body>, Nothing, Body>;
+
+  Limits limits;
+  int indent = -1;  // of the response's JSON
+
+  constexpr explicit Typed(const Route& route, int json_indent = -1) : Route(route), indent(json_indent) {}
+  constexpr Typed(const Route& route, const Limits& bounds, int json_indent = -1)
+      : Route(route), limits(bounds), indent(json_indent) {}
+
+  Call<Response> operator()() const
+    requires std::is_void_v<Parameters> && std::is_void_v<Body>
+  {
+    return Call<Response>(*this, limits);
+  }
+
+  Call<Response> operator()(const Given& parameters) const
+    requires std::is_void_v<Body>
+  {
+    return without_body(parameters);
+  }
+
+  Call<Response> operator()(const Given& parameters, const GivenBody& body) const
+    requires(!std::is_void_v<Body>)
+  {
+    Call<Response> call = without_body(parameters);
+    if constexpr (kIsJson<Body>) call.headers.add("Content-Type", kJsonType);
+    call.body = api::write_body(body);
     return call;
   }
 
-  Call<Response> operator()() const
-    requires std::is_void_v<Parameters>
-  {
-    return Call<Response>(*this);
+ private:
+  Call<Response> without_body([[maybe_unused]] const Given& parameters) const {
+    Call<Response> call(*this, limits);
+    if constexpr (HasFields<Given>) {
+      parameters.fields([&](const char* name, const auto& value, Presence presence = Presence::kSparse) {
+        api::write_parameter(value, presence, [&](const std::string& text) { call.set(name, text); });
+      });
+    }
+    if constexpr (HasHeaders<Given>) api::write_headers(parameters, call.headers);
+    return call;
   }
 };
 

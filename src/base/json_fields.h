@@ -25,6 +25,8 @@ Json encode(const T& value) {
     return Json::parse(value.text);
   } else if constexpr (std::is_same_v<T, WallTime>) {
     return to_rfc3339(value);
+  } else if constexpr (requires { value.wire(); }) {
+    return json_fields::encode(value.wire());
   } else if constexpr (requires { value.str(); }) {
     return value.str();
   } else if constexpr (requires { value.has_value(); }) {
@@ -39,11 +41,12 @@ Json encode(const T& value) {
     return list;
   } else {
     Json object = Json::object();
-    value.fields([&](const char* key, const auto& member, [[maybe_unused]] Presence presence = Presence::kSparse) {
+    value.fields([&](const char* key, const auto& member, Presence presence = Presence::kSparse) {
+      [[maybe_unused]] const bool is_sparse = presence == Presence::kSparse || presence == Presence::kNullable;
       if constexpr (requires { member.empty(); }) {
-        if (presence == Presence::kSparse && member.empty()) return;
+        if (is_sparse && member.empty()) return;
       } else if constexpr (requires { !member; }) {
-        if (presence == Presence::kSparse && !static_cast<bool>(member)) return;
+        if (is_sparse && !static_cast<bool>(member)) return;
       }
       object[key] = json_fields::encode(member);
     });
@@ -65,6 +68,12 @@ void decode(const Json& json, T& value) {
     const auto time = from_rfc3339(json.get<std::string>());
     if (!time) throw std::invalid_argument("expected a time");
     value = *time;
+  } else if constexpr (requires { value.wire(); }) {
+    decltype(value.wire()) wire{};
+    json_fields::decode(json, wire);
+    auto converted = T::from_wire(std::move(wire));
+    if (!converted) throw std::invalid_argument(converted.error().detail);
+    value = *std::move(converted);
   } else if constexpr (requires { value.str(); }) {
     auto parsed = T::parse(json.get_ref<const std::string&>());
     if (!parsed) throw std::invalid_argument(parsed.error().detail);
@@ -74,6 +83,10 @@ void decode(const Json& json, T& value) {
   } else if constexpr (Keyed<T>) {
     for (const auto& [key, item] : json.get_ref<const Json::object_t&>())
       json_fields::decode(item, value.insert(value.end(), typename T::value_type{key, {}})->second);
+  } else if constexpr (requires { value.fill({}); }) {
+    if (!json.is_array() || json.size() != value.size())
+      throw std::invalid_argument(fmt::format("expected an array of {} elements", value.size()));
+    for (std::size_t i = 0; i < value.size(); ++i) json_fields::decode(json[i], value[i]);
   } else if constexpr (requires { value.begin(); }) {
     for (const Json& item : json.get_ref<const Json::array_t&>()) {
       auto one = typename T::value_type();
@@ -87,7 +100,8 @@ void decode(const Json& json, T& value) {
       value.fields([&](const char* key, auto& member, Presence presence = Presence::kSparse) {
         const auto found = json.find(current = key);
         if (found == json.end() && presence == Presence::kRequired) throw std::invalid_argument("missing");
-        const bool is_nullable = presence != Presence::kSparse && requires { member.has_value(); };
+        const bool is_nullable =
+            presence == Presence::kNullable || (presence != Presence::kSparse && requires { member.has_value(); });
         if (found != json.end() && !(is_nullable && found->is_null())) json_fields::decode(*found, member);
       });
     } catch (const std::exception& error) {

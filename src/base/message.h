@@ -3,8 +3,10 @@
 //
 //   void fields(this auto& s, auto each) { KR_REQUIRED(name, up) KR_SPARSE(error) }
 //
-// Members are read in that order, so later ones may depend on earlier ones. Unknown keys are ignored. One source file
-// per API includes json_fields.h and instantiates the functions below with KR_MESSAGES. Threads: pure functions.
+// Members are read in that order, so later ones may depend on earlier ones. Unknown keys are ignored. A type with `str`
+// and `parse` travels as a string. A type with `wire` and `from_wire` travels as what `wire` returns, which is how an
+// odd encoding or a check is added. One source file per API includes json_fields.h and instantiates the functions below
+// with KR_MESSAGES. Threads: pure functions.
 
 #include <boost/preprocessor/seq/for_each.hpp>
 #include <boost/preprocessor/stringize.hpp>
@@ -21,6 +23,7 @@ enum class Presence : std::uint8_t {
   kRequired,  // always written, an empty optional as null; a message without it is invalid
   kSparse,    // omitted while it is empty, zero or false
   kAdded,     // always written, but a message may lack it; never for a value whose default would mean "healthy"
+  kNullable,  // sparse, and null counts as missing; Go writes null for an empty list or pointer
 };
 
 /// Valid JSON that is passed on without being interpreted.
@@ -41,3 +44,4 @@ Result<T> parse_message(std::string_view text);
 #define KR_REQUIRED(...) KR_FOR_EACH(KR_MESSAGE_FIELD, kRequired, __VA_ARGS__)
 #define KR_SPARSE(...) KR_FOR_EACH(KR_MESSAGE_FIELD, kSparse, __VA_ARGS__)
 #define KR_ADDED(...) KR_FOR_EACH(KR_MESSAGE_FIELD, kAdded, __VA_ARGS__)
+#define KR_NULLABLE(...) KR_FOR_EACH(KR_MESSAGE_FIELD, kNullable, __VA_ARGS__)
