@@ -1,79 +1,78 @@
 #pragma once
-// The CLI's client of a node's admin port. Blocks. Threads: main's alone.
-
-#include <nlohmann/json_fwd.hpp>
+// The CLI's transport for the typed calls of src/api. It knows no route, and it blocks. Threads: one at a time.
 
 #include "src/api/admin.h"
 #include "src/api/messages/admin.h"
+#include "src/api/response.h"
 #include "tools/asked.h"
 #include "tools/caller.h"
-#include "tools/command.h"
+#include "tools/outcome.h"
 
 namespace kraken::tools {
 
+/// Any status is a success. A route that declares a longer timeout than `timeout` gets that.
+Result<http::Answer> send_request(Caller& caller, const Target& target, api::Request request, Duration timeout);
+/// Rewords the error of a response that is no success, with the remedies that a user of the CLI has.
+Error with_cli_hints(Error error, const http::Answer& answer, std::string_view sender);
+
+/// Makes one call to a process that the command has chosen itself, such as an agent.
+template <class T>
+Result<T> call_process(Caller& caller, const Target& target, api::Call<T> request, Duration timeout) {
+  KR_TRY(const http::Answer answer, send_request(caller, target, std::move(request), timeout));
+  const std::string sender = fmt::format("{}:{}", target.host, target.port);
+  Result<T> value = api::read_response<T>(answer, sender);
+  if (!value && !api::is_success(answer.status)) value.error() = with_cli_hints(value.error(), answer, sender);
+  return value;
+}
+
+/// Makes calls to one node, which answers for the cluster.
 class AdminSession {
  public:
   /// The first request chooses the node, as find_asked does. Copies share the connections.
-  explicit AdminSession(std::string host, Output format = Output::kJson, Asked asked = Asked::kAnyNode)
-      : output(format), host_(std::move(host)), asked_(asked) {}
+  explicit AdminSession(std::string host) : host_(std::move(host)) {}
 
   /// Falls back to the port for clients, if that is one of `ports`.
   Result<> connect(http::Ports ports = api::kAdminPort) const;
   Caller& caller() const { return *caller_; }
 
-  /// A status other than 200 is an error: 412 is kConflict, and a route that the node lacks kUnsupported.
-  Result<std::string> text(api::Request call) const;
+  /// The status 412 is kConflict, and a route that the node lacks is kUnsupported.
   template <class T>
   Result<T> call(api::Call<T> request) const {
-    KR_TRY(const std::string response, text(std::move(request)));
-    if constexpr (std::is_same_v<T, std::string>) {
-      return response;
-    } else {
-      return parse<T>(response);
-    }
+    return call_as<T>(std::move(request));
+  }
+  /// Returns the body as the node sent it, with any fields that only a newer release knows.
+  Result<std::string> text(api::Request request) const { return call_as<std::string>(std::move(request)); }
+  template <class T>
+  Result<T> call_as(api::Request request) const {
+    KR_TRY(const http::Answer answer, send(std::move(request)));
+    return read<T>(answer);
   }
 
-  /// Always with its problems. Turns to another node if the chosen one has not joined yet, or goes down later.
-  Result<admin::ClusterStatus> status();
-  /// The last status as the node sent it, with any fields that only a newer release knows.
-  const std::string& status_text() const { return status_text_; }
-  Result<admin::NodeStatus> node_status() const { return call(api::kStatus.node()); }
-
-  /// The result under the schema `kraken.<schema>/1`.
-  nlohmann::ordered_json document(std::string_view schema, const nlohmann::ordered_json& result) const;
-  /// Prints `text`, or with `-o json` the document.
-  void print(std::string_view schema, const nlohmann::ordered_json& result, std::string_view text) const;
-
-  void print_message(std::string_view schema, const auto& message, std::string_view text) const {
-    print_json(schema, message_text(message), text);
+  /// The JSON of this value is the message under the schema `kraken.<schema>/1`, with the node that was asked.
+  Value document(std::string_view schema, const auto& message, std::string shown, int indent = 2) const {
+    return {std::move(shown), document_text(schema, message_text(message), indent)};
   }
 
   mutable bool has_invalid_host = false;
-  mutable Target node;  // known once connected
-  Output output;
+  mutable Target node;  // It is known once the session is connected.
   Duration timeout = std::chrono::seconds(30);
 
- private:
-  void print_json(std::string_view schema, const std::string& result, std::string_view text) const;
+ protected:
+  /// Any status is a success.
+  Result<http::Answer> send(api::Request request) const;
   template <class T>
-  Result<T> parse(const std::string& response) const {
-    auto message = parse_message<T>(response);
-    if (message) return message;
-    return fail(Code::kProtocol,
-                "the server at {}:{} is not a kraken node of 0.6.0 or later ({}); check the address and port in --host",
-                node.host, node.port, message.error().detail);
+  Result<T> read(const http::Answer& answer) const {
+    Result<T> value = api::read_response<T>(answer, node.host);
+    if (!value) value.error() = with_remedy(std::move(value.error()), answer);
+    return value;
   }
 
-  std::string host_;
-  Asked asked_;
-  std::shared_ptr<Caller> caller_ = std::make_shared<Caller>();
-  std::vector<std::string> node_hosts_;
-  std::string status_text_;
-  mutable int last_status_ = 0;
-};
+ private:
+  Error with_remedy(Error error, const http::Answer& answer) const;
+  std::string document_text(std::string_view schema, const std::string& message, int indent) const;
 
-/// Adds a subcommand with --host and --output. `run` returns the exit code, or an error to report.
-CLI::App* add_admin_command(CLI::App& above, Invocation& invocation, const std::string& name, const std::string& help,
-                            std::function<Result<int>(AdminSession&)> run, std::string_view group = {});
+  std::string host_;
+  std::shared_ptr<Caller> caller_ = std::make_shared<Caller>();
+};
 
 }  // namespace kraken::tools

@@ -1,10 +1,8 @@
 #include "tools/asked.h"
 
-#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdlib>
 
-#include "tools/command.h"
 #include "tools/credentials.h"
 #include "tools/host_config.h"
 #include "tools/ports.h"
@@ -45,22 +43,24 @@ std::optional<C> read(const Surroundings& here, const char* name,
 
 class Places {
  public:
-  Places(Asked asked, Ports ports, const Surroundings& here) : asked_(asked), ports_(ports), logins_(here.logins) {}
+  Places(ServerKind asked, Ports ports, const Surroundings& here)
+      : asked_(asked), ports_(ports), logins_(here.logins) {}
 
   void add_node(std::string_view host) {
-    if (asked_ == Asked::kOwnAgent) return;
+    if (asked_ == ServerKind::kOwnAgent) return;
     const auto login = std::ranges::find_if(
         logins_, [&](const Target& one) { return config::likeness(one.host, host) == config::Likeness::kSame; });
     const std::uint16_t saved = login == logins_.end() || login->port == ports_.admin ? std::uint16_t{0} : login->port;
     const bool is_balancer = ports_.is_load_balancer(saved);
-    if (saved != 0 && (asked_ == Asked::kPush || asked_ == Asked::kPull || (asked_ == Asked::kCatalog && is_balancer)))
+    if (saved != 0 &&
+        (asked_ == ServerKind::kPush || asked_ == ServerKind::kPull || (asked_ == ServerKind::kCatalog && is_balancer)))
       return add(host, saved);
-    add(host, asked_ == Asked::kPush || asked_ == Asked::kPull ? ports_.proxy : ports_.admin);
-    if (asked_ == Asked::kCatalog) add(host, saved != 0 ? saved : ports_.balanced);
+    add(host, asked_ == ServerKind::kPush || asked_ == ServerKind::kPull ? ports_.proxy : ports_.admin);
+    if (asked_ == ServerKind::kCatalog) add(host, saved != 0 ? saved : ports_.balanced);
   }
   void add_agent(std::string_view host) {
-    if (asked_ == Asked::kPull) add(host, ports_.agent);
-    if (asked_ == Asked::kOwnAgent) add(host, ports_.agent_api);
+    if (asked_ == ServerKind::kPull) add(host, ports_.agent);
+    if (asked_ == ServerKind::kOwnAgent) add(host, ports_.agent_api);
   }
   /// An agent may run there, or a node.
   Result<> add_named(std::string_view text) {
@@ -88,14 +88,15 @@ class Places {
     };
     if (std::ranges::none_of(places_, same)) places_.push_back(std::move(target));
   }
-  const Asked asked_;
+  const ServerKind asked_;
   const Ports ports_;
   const std::vector<Target>& logins_;
   client::Scheme scheme_ = client::Scheme::kAny;
   std::vector<Target> places_;
 };
 
-void add_nodes_of(const config::NodeConfig& node, Asked asked, const config::HostIdentity& identity, Places& places) {
+void add_nodes_of(const config::NodeConfig& node, ServerKind asked, const config::HostIdentity& identity,
+                  Places& places) {
   places.add_node(node.node.host);
   const auto members = config::members(node);
   const auto own = config::own_label(node, identity);
@@ -104,7 +105,7 @@ void add_nodes_of(const config::NodeConfig& node, Asked asked, const config::Hos
   for (const config::Member& member : *members) {
     if (own && member.label == *own) places.add_node(member.host);
   }
-  if (asked == Asked::kOwnNode) return;
+  if (asked == ServerKind::kOwnNode) return;
   for (const config::Member& member : *members) places.add_node(member.host);
 }
 
@@ -119,14 +120,7 @@ void add_nodes_of(const config::AgentConfig& agent, Places& places) {
 
 }  // namespace
 
-CLI::Option* add_host_option(CLI::App& command, std::string& host, const std::string& meaning) {
-  return command.add_option("--host", host,
-                            meaning +
-                                ". Defaults to KRAKEN_HOST, then the configuration in /etc/kraken, then the host of "
-                                "`kraken login`, then loopback");
-}
-
-Result<std::vector<Target>> places_to_ask(const std::string& host, Asked asked, const Surroundings& here,
+Result<std::vector<Target>> places_to_ask(const std::string& host, ServerKind asked, const Surroundings& here,
                                           std::vector<std::string>& notes) {
   if (!host.empty()) {
     Places named(asked, {}, here);
@@ -163,12 +157,7 @@ Result<std::vector<Target>> places_to_ask(const std::string& host, Asked asked, 
   return places.take();
 }
 
-int refused(const Error& error) {
-  const int code = report(error);
-  return error.code == Code::kInvalidArgument ? int{kExitUsage} : code;
-}
-
-Result<Target> find_asked(Caller& caller, const std::string& host, Asked asked) {
+Result<Target> find_asked(Caller& caller, const std::string& host, ServerKind asked) {
   Surroundings here{.folder = "/etc/kraken",
                     .environment = process_environment,
                     .identity = config::host_identity(),

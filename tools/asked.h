@@ -15,14 +15,9 @@
 #include "config/load.h"
 #include "tools/caller.h"
 
-namespace CLI {
-class App;
-class Option;
-}  // namespace CLI
-
 namespace kraken::tools {
 
-enum class Asked : std::uint8_t {
+enum class ServerKind : std::uint8_t {
   kAnyNode,   // the admin port of a node; each of them answers for the cluster
   kOwnNode,   // the same, but of this host's node alone: what is asked for differs from node to node
   kPush,      // a registry that takes pushes: a node's
@@ -31,17 +26,10 @@ enum class Asked : std::uint8_t {
   kOwnAgent,  // the API of this host's agent
 };
 
-/// `--host` on a subcommand; `host` stays empty where it is not given.
-CLI::Option* add_host_option(CLI::App& command, std::string& host,
-                             const std::string& meaning = "Connect to this node (HOST[:ADMIN_PORT])");
-
 /// The process to ask. Of several that would do, the first that accepts connections; kUnavailable, with all that were
 /// tried, if none does. One that was named is not tried before it is asked. `caller` then uses the scheme that was
 /// written before it. Blocks.
-Result<Target> find_asked(Caller& caller, const std::string& host, Asked asked = Asked::kAnyNode);
-
-/// Says why there was none; the exit code.
-int refused(const Error& error);
+Result<Target> find_asked(Caller& caller, const std::string& host, ServerKind asked = ServerKind::kAnyNode);
 
 /// What this machine knows, as far as it matters here.
 struct Surroundings {
@@ -53,7 +41,7 @@ struct Surroundings {
   std::vector<Target> logins = {};  // of `kraken login`, the latest first
 };
 /// In the order to try; never empty. `notes` gets a sentence about each configuration that could not be read.
-Result<std::vector<Target>> places_to_ask(const std::string& host, Asked asked, const Surroundings& here,
+Result<std::vector<Target>> places_to_ask(const std::string& host, ServerKind asked, const Surroundings& here,
                                           std::vector<std::string>& notes);
 
 }  // namespace kraken::tools

@@ -38,12 +38,12 @@ class Interrupt {
 
 struct JobStream {
   const std::string& end;
-  const std::function<void(const nlohmann::ordered_json&)>& each;
+  const std::function<void(const std::string&)>& each;
   std::string partial = {};
   std::uint64_t lines = 0;
   MonotonicTime heard{};
   bool can_resume = false;
-  std::optional<Result<>> result = {};
+  std::optional<Result<std::string>> result = {};
 
   Result<> take(std::string_view bytes) {
     for (auto at = bytes.find('\n'); at != bytes.npos && !result; at = bytes.find('\n')) {
@@ -53,7 +53,8 @@ struct JobStream {
     if (!result) partial += bytes;
     heard = system_clock().monotonic();
     if (Interrupt::happened) return fail(Code::kCancelled, "interrupted");
-    return result.value_or(Result<>());
+    if (result) KR_CHECK(*result);
+    return {};
   }
 
   void take_line(const std::string& text) {
@@ -70,16 +71,19 @@ struct JobStream {
       lines += skipped;
     } else {
       ++lines;
-      if (line.contains(end)) result.emplace();
-      each(line);
+      if (line.contains(end)) {
+        result.emplace(text);
+      } else {
+        each(text);
+      }
     }
   }
 };
 
 }  // namespace
 
-Result<> follow_job(const AdminSession& cluster, const api::Call<api::JobOutput>& start, const std::string& end,
-                    const std::function<void(const nlohmann::ordered_json&)>& each) {
+Result<std::string> follow_job(const AdminSession& cluster, const api::Call<api::JobOutput>& start,
+                               const std::string& end, const std::function<void(const std::string&)>& each) {
   KR_CHECK(cluster.connect(start.ports));
   const std::string id = fmt::format("{:016x}", random_seed());
   const auto request = [&](const api::Request& call, Duration timeout) {

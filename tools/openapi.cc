@@ -55,8 +55,8 @@ Json server(int port) {
 class Document {
  public:
   /// `used`: the parameters that this operation reads, each followed by a space; empty: all of its message.
-  template <class Parameters, class Response>
-  Json& add(const char* id, const api::Typed<Parameters, Response>& route, const char* summary,
+  template <class Parameters, class Response, class Body>
+  Json& add(const char* id, const api::Typed<Parameters, Response, Body>& route, const char* summary,
             std::string_view used = {}) {
     std::string path(route.path);
     std::erase(path, '.');
