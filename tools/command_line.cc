@@ -53,7 +53,6 @@ Exit codes:
   70   disk failure in a running node; the node can be restarted
   141  standard output was closed (broken pipe))";
 
-
 /// Returns CLI11's sentence or, if the first word is no subcommand, the one that was probably meant.
 std::string explain_usage(CLI::App& app, const CLI::ParseError& error, const std::string& first) {
   if (first.empty()) return "missing subcommand; see `kraken --help`";
@@ -81,14 +80,16 @@ std::string explain_usage(CLI::App& app, const CLI::ParseError& error, const std
 class HelpFormatter final : public CLI::Formatter {
  public:
   std::string make_subcommand(const CLI::App* command) const override {
-    std::string line = fmt::format("  {:<{}} {}", command->get_name(), get_column_width() - 3, command->get_description());
+    std::string line =
+        fmt::format("  {:<{}} {}", command->get_name(), get_column_width() - 3, command->get_description());
     for (const std::string& alias : command->get_aliases()) line += fmt::format(" (alias: {})", alias);
     return line + "\n";
   }
 
   /// It makes one section, in which only subcommands are indented by two spaces.
   std::string make_subcommands(const CLI::App* app, CLI::AppFormatMode mode) const override {
-    if (app->get_parent() != nullptr || mode == CLI::AppFormatMode::All) return CLI::Formatter::make_subcommands(app, mode);
+    if (app->get_parent() != nullptr || mode == CLI::AppFormatMode::All)
+      return CLI::Formatter::make_subcommands(app, mode);
     std::string text = "\nSubcommands:\n", group;
     for (const CLI::App* command : app->get_subcommands([](const CLI::App*) { return true; })) {
       if (std::exchange(group, command->get_group()) != command->get_group()) text += fmt::format(" [{}]\n", group);
@@ -99,7 +100,8 @@ class HelpFormatter final : public CLI::Formatter {
 };
 
 std::string action_help(const CLI::App& app, const ActionHelp& action) {
-  std::string text = fmt::format("{}\nUsage: kraken {} {} [OPTIONS]\n\nOptions:\n", action.text, app.get_name(), action.usage);
+  std::string text =
+      fmt::format("{}\nUsage: kraken {} {} [OPTIONS]\n\nOptions:\n", action.text, app.get_name(), action.usage);
   const std::string wanted = fmt::format("{} ", action.options);
   for (const CLI::Option* option : app.get_options())
     if (option->nonpositional() && wanted.contains(option->get_name() + " "))
@@ -240,7 +242,8 @@ Option Options::add(const std::string& names, std::string& text, const arg::Type
   return with_type(owner_, *owner_.app->add_option(names, text, owner_.wording(help)), type);
 }
 
-Option Options::add(const std::string& names, std::vector<std::string>& list, const arg::Type& type, std::string_view help) {
+Option Options::add(const std::string& names, std::vector<std::string>& list, const arg::Type& type,
+                    std::string_view help) {
   return with_type(owner_, *owner_.app->add_option(names, list, owner_.wording(help)), type);
 }
 
@@ -269,7 +272,9 @@ template Option Options::add(const std::string&, std::optional<std::uint64_t>&, 
 
 Option Options::host(std::string& address, std::string_view help) {
   return add("--host", address, arg::kServer,
-             fmt::format("{}. Defaults to KRAKEN_HOST, then the configuration in /etc/kraken, then the host of `kraken login`, then loopback", help));
+             fmt::format("{}. Defaults to KRAKEN_HOST, then the configuration in /etc/kraken, then the host of `kraken "
+                         "login`, then loopback",
+                         help));
 }
 
 void Options::output() {
@@ -295,7 +300,8 @@ void Options::help_by_action(const std::string& argument, std::span<const Action
 std::string version_line() { return fmt::format("kraken {} (commit {})", build_version(), build_commit()); }
 
 CommandLine::CommandLine(Wording wording)
-    : root_(std::make_unique<CLI::App>(wording("Run and manage a highly available peer-to-peer container registry"), "kraken")) {
+    : root_(std::make_unique<CLI::App>(wording("Run and manage a highly available peer-to-peer container registry"),
+                                       "kraken")) {
   root_->formatter(std::make_shared<HelpFormatter>());
   root_->footer(wording(kFooter));
   root_->require_subcommand(1);

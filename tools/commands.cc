@@ -1,9 +1,9 @@
-#include "tools/command.h"
-
 #include <boost/preprocessor/cat.hpp>
 
+#include "tools/command.h"
+
 // A name in a section stands for the function `Commands <name>_commands()`, which a file below tools defines.
-#define KR_ADD_COMMANDS(r, data, name)                  \
+#define KR_ADD_COMMANDS(r, data, name)             \
   extern Commands BOOST_PP_CAT(name, _commands)(); \
   sections.back().lists.push_back(BOOST_PP_CAT(name, _commands));
 #define KR_HELP_SECTION(heading, ...) \
@@ -16,10 +16,12 @@ std::vector<HelpSection> help_sections() {
   std::vector<HelpSection> sections;
   KR_HELP_SECTION("Set up and run", serve, daemon, config, from_env, zone, schema, runtime, unpack)
   KR_HELP_SECTION("Images, models and files", transfer, catalog, repository, preheat)
-  KR_HELP_SECTION("Monitor and diagnose", status, health, top, events, doctor, explain_pull, explain_access, swarm, canary, tune, inspect, debug, help)
+  KR_HELP_SECTION("Monitor and diagnose", status, health, top, events, doctor, explain_pull, explain_access, swarm,
+                  canary, tune, inspect, debug, help)
   KR_HELP_SECTION("Storage and background work", gc, retention, cache, backend, replicate, job, task)
   KR_HELP_SECTION("Change and recover a cluster", ring, rollout, rollout_next, rollout_check, heal, repair, backup)
-  KR_HELP_SECTION("Access control", login, user, grant, token, cert, cert_automation, cert_token, cert_revoke, cert_show)
+  KR_HELP_SECTION("Access control", login, user, grant, token, cert, cert_automation, cert_token, cert_revoke,
+                  cert_show)
   KR_HELP_SECTION("Quotas and blocks", usage, block)
   KR_HELP_SECTION("Other", testfs, routes, manual)
   return sections;

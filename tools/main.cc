@@ -26,7 +26,8 @@ void open_standard_descriptors() {
 
 int end_output(int code) {
   if (std::fflush(stdout) == 0 || errno == EPIPE) return code;
-  std::fprintf(stderr, "kraken: standard output cannot be written: %s\n", std::generic_category().message(errno).c_str());
+  std::fprintf(stderr, "kraken: standard output cannot be written: %s\n",
+               std::generic_category().message(errno).c_str());
   return code == kraken::tools::kExitOk ? int{kraken::tools::kExitFailed} : code;
 }
 
@@ -47,7 +48,8 @@ int main(int argc, char** argv) {
   kraken::tools::escape_output();
   // What is said here must not throw again.
   try {
-    if (argc > 0 && std::string_view(argv[0]).ends_with("docker-credential-kraken")) return end_output(kraken::tools::run_credential_helper(argc > 1 ? argv[1] : ""));
+    if (argc > 0 && std::string_view(argv[0]).ends_with("docker-credential-kraken"))
+      return end_output(kraken::tools::run_credential_helper(argc > 1 ? argv[1] : ""));
     return end_output(parse_and_run(argc, argv));
   } catch (const std::system_error& e) {  // of fmt::print, for one
     if (e.code() == std::errc::broken_pipe) return kraken::tools::kExitClosedPipe;

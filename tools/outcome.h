@@ -35,7 +35,8 @@ ExitCode exit_code_at_start(const Error& error);
 /// Something that a command has to say, in both formats.
 struct Value {
   std::string text = {};  // It consists of whole lines.
-  /// A value without JSON is printed as text in every format. If the JSON is empty, only the text format shows anything.
+  /// A value without JSON is printed as text in every format. If the JSON is empty, only the text format shows
+  /// anything.
   std::optional<std::string> json = {};
 };
 

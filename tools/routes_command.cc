@@ -1,13 +1,11 @@
 // kraken routes: the table of HTTP routes (src/api).
 
-#include <CLI/CLI.hpp>
-
 #include "config/config.h"
 #include "http/admission.h"
 #include "src/api/registry.h"
 #include "src/api/table.h"
 #include "src/base/json_fields.h"
-#include "src/node/access/rules.h"
+#include "src/registry/auth/rules.h"
 #include "tools/command.h"
 #include "tools/openapi.h"
 
@@ -83,35 +81,34 @@ RouteRow row_of(const http::Route& route) {
   return row;
 }
 
-int print_routes(Output output) {
+struct RoutesArguments {
+  bool openapi = false;
+
+  void declare(Options& options) {
+    options.output();
+    options.add("--openapi", openapi, "Print an OpenAPI description of the routes that teams automate");
+  }
+};
+
+Outcome list_routes(const RoutesArguments& arguments) {
+  if (arguments.openapi) return Value{openapi_document()};
   std::map<std::string, std::vector<RouteRow>> all;
-  std::vector<std::vector<std::string>> table{{"METHODS", "PORTS", "PERMISSION", "ACTION", "PATH"}};
+  Rows table{{"METHODS", "PORTS", "PERMISSION", "ACTION", "PATH"}};
   for (const http::Route& route : api::route_table()) {
     const RouteRow& row = all["routes"].emplace_back(row_of(route));
     table.push_back({fmt::to_string(fmt::join(row.methods, ",")), fmt::to_string(fmt::join(row.ports, ",")),
                      row.permission, row.action, row.path + (row.query.empty() ? "" : "?") + row.query});
   }
-  fmt::print("{}", output == Output::kJson ? message_text(all, 2) + "\n" : format_table(table));
-  return kExitOk;
+  return value_of(all, format_table(table));
 }
 
 }  // namespace
 
-void add_routes(CLI::App& app, Invocation& invocation) {
-  CLI::App* command =
-      add_command(app, "routes", "List the HTTP routes, with their default ports and permissions", kOtherGroup);
-  add_output_option(*command, invocation);
-  const CLI::Option* openapi =
-      command->add_flag("--openapi")->description("Print an OpenAPI description of the routes that teams automate");
-  command->footer(
-      "Example:\n  kraken routes | grep 15000\n\nPort 5000 serves the routes of 15000, and 5003 those of 15003.");
-  command->callback([&invocation, openapi] {
-    invocation.run = [&invocation, openapi] {
-      if (openapi->count() == 0) return print_routes(invocation.output);
-      fmt::print("{}", openapi_document());
-      return int{kExitOk};
-    };
-  });
+Commands routes_commands() {
+  return {command<list_routes, RoutesArguments>("routes",
+                                                "List the HTTP routes, with their default ports and permissions",
+                                                "Example:\n  kraken routes | grep 15000\n\n"
+                                                "Port 5000 serves the routes of 15000, and 5003 those of 15003.")};
 }
 
 }  // namespace kraken::tools

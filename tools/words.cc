@@ -9,7 +9,8 @@ std::vector<std::string> rewrite_words(std::vector<std::string> words, std::stri
     if (word == "--") break;
     if (word.size() < 3 || word[0] != '-' || word[1] == '-') continue;
     const std::string_view name = std::string_view(word).substr(1, word.find('=') - 1);
-    const bool letters = std::all_of(name.begin(), name.end(), [](char c) { return (c >= 'a' && c <= 'z') || c == '-'; });
+    const bool letters =
+        std::all_of(name.begin(), name.end(), [](char c) { return (c >= 'a' && c <= 'z') || c == '-'; });
     if (!letters) continue;  // a number, a path
     const bool is_short = shorts.find(name[0]) != std::string_view::npos;
     // -ojson is -o json; but no value of a short option is the name of an option.

@@ -2,7 +2,6 @@
 
 #include <sys/stat.h>
 
-#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
@@ -14,7 +13,6 @@
 #include "src/net/issue.h"
 #include "src/net/stream.h"
 #include "src/net/x509.h"
-#include "tools/access/cert_token_command.h"
 #include "tools/caller.h"
 #include "tools/command.h"
 
@@ -32,21 +30,64 @@ constexpr unsigned kPublic = 0644;
 constexpr Duration kLookMax = std::chrono::seconds(10);
 constexpr std::uint16_t kDefaultPort = 15000;
 
-struct Words {
+struct MakeArguments {
   std::string dir = "pki";
-  std::string cluster = "kraken";
   std::string passphrase_file;
-  std::string role;
-  std::string label;
-  std::vector<std::string> hosts;
-  std::string out;
-  std::uint32_t days = 0;
+  std::uint32_t day_count = 0;  // Zero selects the default.
   bool replace = false;
-  std::vector<std::string> shown;
-  std::string authority;
+
+  void declare_files(Options& options, std::uint32_t usual_days) {
+    options.add("--dir", dir, arg::kDirectory, "Use this directory for ca.crt and ca.key").shows_default();
+    options.add("--passphrase-file", passphrase_file, arg::kFile,
+                "Read the passphrase of ca.key from the first line of this file");
+    options.add("--days", day_count, fmt::format("Set the validity period in days (default: {})", usual_days));
+    options.add("--replace", replace, "Overwrite existing files");
+  }
+  Duration lifetime(std::uint32_t usual_days) const {
+    return std::chrono::hours(24) * (day_count != 0 ? day_count : usual_days);
+  }
 };
 
-Duration days(std::uint32_t count) { return std::chrono::hours(24) * count; }
+struct AuthorityArguments : MakeArguments {
+  std::string cluster = "kraken";
+
+  void declare(Options& options) {
+    declare_files(options, kAuthorityDays);
+    options.add("--cluster", cluster, arg::text("CLUSTER"), "Set the cluster name used in certificates")
+        .shows_default();
+  }
+};
+
+struct IssueArguments : MakeArguments {
+  std::string role, label, out;
+  std::vector<std::string> hosts;
+
+  void declare(Options& options) {
+    declare_files(options, kDays);
+    options
+        .add("role", role, arg::choice("TEXT", "node,agent,client,agents-ca"),
+             "Certificate type; agents-ca is the intermediate CA with which nodes enroll agents")
+        .required();
+    options.add("--label", label, arg::text("LABEL"), "Set the identity: a node label, agent name or client name");
+    options.add("--host", hosts, arg::kHost, "Add a DNS name or IP address to the certificate (repeatable)")
+        .one_at_a_time();
+    options.add("--out", out, arg::kDirectory, "Write the files to this directory (default: LABEL under --dir)");
+    options.refuse_if([this] { return label.empty() && role != kAgentsAuthority; }, "--label is required");
+    options.refuse_if([this] { return hosts.empty() && role == "node"; }, "--host is required");
+  }
+};
+
+struct ShowCertificateArguments {
+  std::vector<std::string> names;
+  std::string authority;
+
+  void declare(Options& options) {
+    options.add("what", names, arg::kText, "Certificate files or HOST:PORT addresses").required();
+    options.add("--ca", authority, arg::kFile,
+                "Trust this CA in addition to the system's (default for a file: ca.crt next to it)");
+    options.output();
+  }
+};
 
 std::string day_of(WallTime time) {
   const std::chrono::year_month_day day(std::chrono::floor<std::chrono::days>(time));
@@ -61,7 +102,7 @@ struct NewFile {
 };
 
 /// All or, if one is there already, none; `replace` asks for it.
-Result<> write_new(const std::vector<NewFile>& files, bool replace) {
+Result<> write_new(const std::vector<NewFile>& files, bool replace, Printer& out) {
   for (const NewFile& file : files) {
     std::error_code ec;
     if (!replace && std::filesystem::exists(file.where, ec))
@@ -70,52 +111,65 @@ Result<> write_new(const std::vector<NewFile>& files, bool replace) {
   for (const NewFile& file : files) {
     KR_CHECK(file::make_folders(file.where.parent_path()));
     KR_CHECK(file::replace(file.where, file.text, file.mode));
-    fmt::print("{}\n", file.where.string());
+    out.print("{}\n", file.where.string());
   }
   return {};
 }
 
-Result<> make_ca(const Words& words) {
+Result<> write_authority(const AuthorityArguments& arguments, Printer& out) {
   std::string secret;
-  if (!words.passphrase_file.empty()) {
-    KR_TRY(secret, read_secret(words.passphrase_file));
+  if (!arguments.passphrase_file.empty()) {
+    KR_TRY(secret, read_secret(arguments.passphrase_file));
   }
-  KR_TRY(const net::Issued made, net::make_authority(words.cluster, secret, days(words.days), system_clock().wall()));
-  const path folder(words.dir);
+  KR_TRY(const net::Issued made,
+         net::make_authority(arguments.cluster, secret, arguments.lifetime(kAuthorityDays), system_clock().wall()));
+  const path folder(arguments.dir);
   const std::vector<NewFile> files{{folder / "ca.key", made.key, kSecret},
                                    {folder / "ca.crt", made.certificate, kPublic}};
-  return write_new(files, words.replace);
+  return write_new(files, arguments.replace, out);
 }
 
-Result<> issue(const Words& words) {
-  const path folder(words.dir);
+Result<> write_certificate(const IssueArguments& arguments, Printer& out) {
+  const bool is_authority = arguments.role == kAgentsAuthority;
+  const std::string label = is_authority ? arguments.role : arguments.label;
+  const path folder(arguments.dir);
   net::TlsFiles authority;
   KR_TRY(authority.certificate, net::PemFile::read(folder / "ca.crt"));
   KR_TRY(authority.key, net::PemFile::read(folder / "ca.key"));
-  KR_TRY(authority.passphrase, net::PemFile::read(words.passphrase_file));
-  const net::CertificateRequest request{
-      .role = words.role, .label = words.label, .hosts = words.hosts, .lifetime = days(words.days)};
+  KR_TRY(authority.passphrase, net::PemFile::read(arguments.passphrase_file));
+  // Nobody watches the renewal of agents' certificates, so their CA must last as long as the cluster's.
+  const net::CertificateRequest request{.role = arguments.role,
+                                        .label = label,
+                                        .hosts = arguments.hosts,
+                                        .lifetime = arguments.lifetime(is_authority ? kAuthorityDays : kDays)};
   const WallTime now = system_clock().wall();
-  KR_TRY(const net::Issued made, words.role == kAgentsAuthority
-                                     ? net::make_agents_authority(authority, request.lifetime, now)
-                                     : net::issue(authority, request, now));
-  const path out = words.out.empty() ? folder / words.label : path(words.out);
+  KR_TRY(const net::Issued made, is_authority ? net::make_agents_authority(authority, request.lifetime, now)
+                                              : net::issue(authority, request, now));
+  const path target = arguments.out.empty() ? folder / label : path(arguments.out);
   // What docker, podman and skopeo look for in a folder of certificates.
-  const std::string ending = words.role == "client" ? ".cert" : ".crt";
-  std::vector<NewFile> files{{out / (words.role + ".key"), made.key, kSecret},
-                             {out / (words.role + ending), made.certificate, kPublic}};
-  KR_CHECK(write_new(files, words.replace));
-  return write_new({{out / "ca.crt", authority.certificate.text, kPublic}}, true);
+  const std::string ending = arguments.role == "client" ? ".cert" : ".crt";
+  std::vector<NewFile> files{{target / (arguments.role + ".key"), made.key, kSecret},
+                             {target / (arguments.role + ending), made.certificate, kPublic}};
+  KR_CHECK(write_new(files, arguments.replace, out));
+  return write_new({{target / "ca.crt", authority.certificate.text, kPublic}}, true, out);
 }
 
-struct Shown {
+Outcome make_authority_files(const AuthorityArguments& arguments, Printer& out) {
+  return outcome_of(write_authority(arguments, out), "cert ca");
+}
+
+Outcome issue_certificate(const IssueArguments& arguments, Printer& out) {
+  return outcome_of(write_certificate(arguments, out), "cert issue");
+}
+
+struct CheckedChain {
   std::string of;  // a file, or host:port
   std::vector<net::CertificateFacts> chain;
   std::vector<std::string> wrong;
   std::string ca = {};  // the fingerprint of the given CA that has signed it
 };
 
-void check_chain(const net::PemFile& file, const std::vector<net::PemFile>& authorities, Shown& shown) {
+void check_chain(const net::PemFile& file, const std::vector<net::PemFile>& authorities, CheckedChain& shown) {
   const WallTime now = system_clock().wall();
   if (std::string why = net::why_not_trusted(file, authorities, true, now); !why.empty())
     shown.wrong.push_back(std::move(why));
@@ -125,7 +179,7 @@ void check_chain(const net::PemFile& file, const std::vector<net::PemFile>& auth
 }
 
 /// The key beside a certificate, by its name.
-void check_key(const net::PemFile& certificate, Shown& shown) {
+void check_key(const net::PemFile& certificate, CheckedChain& shown) {
   const path beside = path(certificate.path).replace_extension(".key");
   struct stat status{};
   if (::stat(beside.c_str(), &status) != 0) return;
@@ -137,9 +191,9 @@ void check_key(const net::PemFile& certificate, Shown& shown) {
   if (fits && !*fits) shown.wrong.push_back(fmt::format("key {} does not match the certificate", beside.string()));
 }
 
-Result<Shown> look_at_file(const std::string& name, std::vector<net::PemFile> authorities) {
+Result<CheckedChain> look_at_file(const std::string& name, std::vector<net::PemFile> authorities) {
   KR_TRY(const net::PemFile file, net::PemFile::read(name));
-  Shown shown{.of = name, .chain = {}, .wrong = {}};
+  CheckedChain shown{.of = name, .chain = {}, .wrong = {}};
   KR_TRY(shown.chain, net::read_certificates(file));
   if (authorities.empty()) {
     const auto beside = net::PemFile::read(path(name).replace_filename("ca.crt"));
@@ -161,14 +215,14 @@ net::Task<std::string> ask_for_chain(Target target) {
   co_return stream.shown();
 }
 
-Result<Shown> look_at_server(const std::string& name, const std::vector<net::PemFile>& authorities) {
+Result<CheckedChain> look_at_server(const std::string& name, const std::vector<net::PemFile>& authorities) {
   KR_TRY(const Target target, parse_target(name, kDefaultPort));
   net::Loops loops(1, "cert");
   auto chain = net::block_on(loops.at(0).executor(), ask_for_chain(target));
   loops.stop();
   if (!chain) return std::unexpected(std::move(chain).error().within(name));
   const net::PemFile file{.path = name, .text = *std::move(chain)};
-  Shown shown{.of = name, .chain = {}, .wrong = {}};
+  CheckedChain shown{.of = name, .chain = {}, .wrong = {}};
   KR_TRY(shown.chain, net::read_certificates(file));
   check_chain(file, authorities, shown);
   if (!net::names_host(file, target.host))
@@ -179,20 +233,21 @@ Result<Shown> look_at_server(const std::string& name, const std::vector<net::Pem
   return shown;
 }
 
-void print(const Shown& shown) {
-  fmt::print("{}\n", shown.of);
+std::string chain_text(const CheckedChain& shown) {
+  std::string text = shown.of + "\n";
   for (const net::CertificateFacts& one : shown.chain) {
-    fmt::print("  subject    {}\n", printable(one.identity.empty() ? one.subject : one.identity));
-    if (!one.hosts.empty()) fmt::print("  names      {}\n", printable(fmt::to_string(fmt::join(one.hosts, ", "))));
-    fmt::print("  issuer     {}\n", printable(one.issuer));
-    fmt::print("  valid      {} to {}\n", day_of(one.from), day_of(one.until));
-    fmt::print("  SHA-256    {}\n", one.fingerprint);
+    append_to(text, "  subject    {}\n", printable(one.identity.empty() ? one.subject : one.identity));
+    if (!one.hosts.empty()) append_to(text, "  names      {}\n", printable(fmt::to_string(fmt::join(one.hosts, ", "))));
+    append_to(text, "  issuer     {}\n", printable(one.issuer));
+    append_to(text, "  valid      {} to {}\n", day_of(one.from), day_of(one.until));
+    append_to(text, "  SHA-256    {}\n", one.fingerprint);
   }
-  if (!shown.ca.empty()) fmt::print("  CA SHA-256 {}\n", shown.ca);
-  for (const std::string& wrong : shown.wrong) fmt::print("  PROBLEM    {}\n", wrong);
+  if (!shown.ca.empty()) append_to(text, "  CA SHA-256 {}\n", shown.ca);
+  for (const std::string& wrong : shown.wrong) append_to(text, "  PROBLEM    {}\n", wrong);
+  return text;
 }
 
-json to_json(const Shown& shown) {
+json chain_json(const CheckedChain& shown) {
   json chain = json::array();
   for (const net::CertificateFacts& one : shown.chain)
     chain.push_back({{"subject", one.subject},
@@ -205,105 +260,49 @@ json to_json(const Shown& shown) {
   return {{"of", shown.of}, {"chain", std::move(chain)}, {"ca_sha256", shown.ca}, {"wrong", shown.wrong}};
 }
 
-int show(const Words& words, Output output) {
+Outcome show_certificates(const ShowCertificateArguments& arguments) {
   std::vector<net::PemFile> authorities;
-  if (!words.authority.empty()) {
-    auto authority = net::PemFile::read(words.authority);
-    if (!authority) return report(authority.error(), "cert show");
+  if (!arguments.authority.empty()) {
+    auto authority = net::PemFile::read(arguments.authority);
+    if (!authority) return failure(authority.error(), "cert show");
     authorities.push_back(*std::move(authority));
   }
   bool is_good = true;
+  std::string text;
   json all = json::array();
-  for (const std::string& name : words.shown) {
+  for (const std::string& name : arguments.names) {
     std::error_code ec;
     const auto seen = std::filesystem::exists(name, ec) || name.find('/') != std::string::npos
                           ? look_at_file(name, authorities)
                           : look_at_server(name, authorities);
-    if (!seen) return report(seen.error(), "cert show");
+    if (!seen) return failure(seen.error(), "cert show").after(only_as_text(text));
     is_good = is_good && seen->wrong.empty();
-    if (output == Output::kJson)
-      all.push_back(to_json(*seen));
-    else
-      print(*seen);
+    all.push_back(chain_json(*seen));
+    text += chain_text(*seen);
   }
-  if (output == Output::kJson) fmt::print("{}\n", all.dump(2));
-  return is_good ? kExitOk : kExitFailed;
-}
-
-int outcome(const Result<>& done, const char* what) {
-  if (done) return kExitOk;
-  return report(done.error(), what);
-}
-
-CLI::App* add_maker(CLI::App& cert, const std::shared_ptr<Words>& words, const char* name, const char* help,
-                    std::uint32_t usual_days) {
-  CLI::App* command = add_command(cert, name, help);
-  command->add_option("--dir", words->dir, "Use this directory for ca.crt and ca.key")->capture_default_str();
-  command->add_option("--passphrase-file", words->passphrase_file,
-                      "Read the passphrase of ca.key from the first line of this file");
-  command->add_option_function<std::uint32_t>(
-      "--days", [words](std::uint32_t count) { words->days = count; },
-      fmt::format("Set the validity period in days (default: {})", usual_days));
-  command->add_flag("--replace", words->replace, "Overwrite existing files");
-  return command;
+  return {Value{text, all.dump(2, ' ', false, json::error_handler_t::replace)}, is_good ? kExitOk : kExitFailed};
 }
 
 }  // namespace
 
-void add_cert(CLI::App& app, Invocation& invocation) {
-  CLI::App* cert = add_command(app, "cert", "Manage TLS certificates and agent join tokens", kAccessGroup);
-  cert->require_subcommand(1);
-  auto words = std::make_shared<Words>();
+Commands cert_commands() {
+  return {
+      command_group("cert", "Manage TLS certificates and agent join tokens"),
+      command<make_authority_files, AuthorityArguments>("cert ca", "Create the cluster's certificate authority (CA)"),
+      command<issue_certificate, IssueArguments>(
+          "cert issue", "Issue a certificate for a node, agent or client",
+          "Example:\n  kraken cert ca --dir pki\n"
+          "  kraken cert issue node --dir pki --label origin0 --host 10.0.0.1\n\n"
+          "Copy the output directory to the host and set `tls.dir` to it.\n"
+          "A client's directory works as a certificate directory for Docker, Podman and skopeo.")};
+}
 
-  CLI::App* ca = add_maker(*cert, words, "ca", "Create the cluster's certificate authority (CA)", kAuthorityDays);
-  ca->add_option("--cluster", words->cluster, "Set the cluster name used in certificates")->capture_default_str();
-  ca->callback([&invocation, words] {
-    if (words->days == 0) words->days = kAuthorityDays;
-    invocation.run = [words] { return outcome(make_ca(*words), "cert ca"); };
-  });
-
-  CLI::App* issued = add_maker(*cert, words, "issue", "Issue a certificate for a node, agent or client", kDays);
-  issued
-      ->add_option("role", words->role,
-                   "Certificate type; agents-ca is the intermediate CA with which nodes enroll agents")
-      ->required()
-      ->check(CLI::IsMember({"node", "agent", "client", kAgentsAuthority}));
-  issued->add_option("--label", words->label, "Set the identity: a node label, agent name or client name");
-  issued->add_option("--host", words->hosts, "Add a DNS name or IP address to the certificate (repeatable)")
-      ->allow_extra_args(false);
-  issued->add_option("--out", words->out, "Write the files to this directory (default: LABEL under --dir)")
-      ->type_name("DIR");
-  issued->footer(
-      "Example:\n"
-      "  kraken cert ca --dir pki\n"
-      "  kraken cert issue node --dir pki --label origin0 --host 10.0.0.1\n\n"
-      "Copy the output directory to the host and set `tls.dir` to it.\n"
-      "A client's directory works as a certificate directory for Docker, Podman and skopeo.");
-  issued->callback([&invocation, words] {
-    const bool is_authority = words->role == kAgentsAuthority;
-    // Whose certificates are renewed without anybody looking must not end before the cluster's own authority.
-    if (words->days == 0) words->days = is_authority ? kAuthorityDays : kDays;
-    if (is_authority) words->label = words->role;
-    if (words->label.empty()) throw CLI::RequiredError("--label");
-    if (words->hosts.empty() && words->role == "node") throw CLI::RequiredError("--host");
-    invocation.run = [words] { return outcome(issue(*words), "cert issue"); };
-  });
-
-  add_cert_automation(*cert, invocation);
-  add_cert_token(*cert, invocation);
-  add_cert_revoke(*cert, invocation);
-
-  CLI::App* look = add_command(*cert, "show", "Show and verify the certificate in a file or on a server");
-  look->add_option("what", words->shown, "Certificate files or HOST:PORT addresses")->required();
-  look->add_option("--ca", words->authority,
-                   "Trust this CA in addition to the system's (default for a file: ca.crt next to it)");
-  add_output_option(*look, invocation);
-  look->footer(
+Commands cert_show_commands() {
+  return {command<show_certificates, ShowCertificateArguments>(
+      "cert show", "Show and verify the certificate in a file or on a server",
       "Example:\n"
       "  kraken cert show /etc/kraken/tls/node.crt 10.0.0.1:5000 --ca /etc/kraken/tls/ca.crt\n\n"
-      "Exits with 1 if any certificate has a problem.");
-  look->callback(
-      [&invocation, words] { invocation.run = [&invocation, words] { return show(*words, invocation.output); }; });
+      "Exits with 1 if any certificate has a problem.")};
 }
 
 }  // namespace kraken::tools

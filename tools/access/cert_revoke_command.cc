@@ -2,8 +2,6 @@
 
 #include <fmt/chrono.h>
 
-#include <CLI/CLI.hpp>
-
 #include "src/net/identity.h"
 #include "src/net/x509.h"
 #include "tools/access/rights.h"
@@ -17,6 +15,17 @@ struct RevokeArguments {
   std::string what;
   bool list = false;
   bool unknown = false;
+
+  void declare(Options& options) {
+    options.add(
+        "what", what, arg::kText,
+        "A certificate file, or user:NAME, agent:NAME or node:LABEL for all certificates issued so far to that name");
+    options.add("--list", list, "List revocations").excludes("what");
+    options.add("--unknown", unknown, "Accept a name that the cluster does not know").needs("what");
+    options.host(host);
+    options.output();
+    options.refuse_if([this] { return !list && what.empty(); }, "what is required");
+  }
 };
 
 struct Revocation {
@@ -45,14 +54,13 @@ Result<Revocation> revocation_of(const std::string& what) {
   return revocation;
 }
 
-int list_revocations(const std::string& host, Output output) {
+Outcome list_revocations(const std::string& host) {
   const auto revoked = AdminSession(host).call(api::kPermissions.revocations());
-  if (!revoked) return report(revoked.error(), "cert revoke");
-  std::vector<std::vector<std::string>> rows{{"REVOKED", "IF ISSUED BY"}};
+  if (!revoked) return failure(revoked.error(), "cert revoke");
+  Rows rows{{"REVOKED", "IF ISSUED BY"}};
   for (const auto& [name, time] : revoked->names) rows.push_back({name, fmt::format("{:%FT%TZ}", fmt::gmtime(time))});
   for (const auto& key : revoked->keys) rows.push_back({"key " + key, "any time"});
-  fmt::print("{}", output == Output::kJson ? message_text(*revoked, 2) + "\n" : format_table(rows));
-  return kExitOk;
+  return value_of(*revoked, format_table(rows));
 }
 
 /// A node of 0.6.0 revokes any name.
@@ -65,36 +73,24 @@ Result<> require_name_check(const std::string& host, const std::string& name) {
               cluster.node.host);
 }
 
-int run_revoke(const RevokeArguments& arguments, Output output) {
-  if (arguments.list) return list_revocations(arguments.host, output);
+Outcome run_revoke(const RevokeArguments& arguments) {
+  if (arguments.list) return list_revocations(arguments.host);
   auto revocation = revocation_of(arguments.what);
   if (!revocation) return refused(revocation.error());
   revocation->certificate.unknown = arguments.unknown;
   if (!arguments.unknown && revocation->certificate.key.empty())
-    if (const auto checks = require_name_check(arguments.host, arguments.what); !checks) return report(checks.error());
+    if (const auto checks = require_name_check(arguments.host, arguments.what); !checks) return failure(checks.error());
   return change_rights(arguments.host, api::kPermissions.revoke_certificate(revocation->certificate),
                        "Revoked " + revocation->description);
 }
 
 }  // namespace
 
-void add_cert_revoke(CLI::App& cert, Invocation& invocation) {
-  auto arguments = std::make_shared<RevokeArguments>();
-  CLI::App* command = add_command(cert, "revoke", "Revoke certificates, including on open connections");
-  CLI::Option* what = command->add_option(
-      "what", arguments->what,
-      "A certificate file, or user:NAME, agent:NAME or node:LABEL for all certificates issued so far to that name");
-  command->add_flag("--list", arguments->list, "List revocations")->excludes(what);
-  command->add_flag("--unknown", arguments->unknown, "Accept a name that the cluster does not know")->needs(what);
-  add_host_option(*command, arguments->host);
-  add_output_option(*command, invocation);
-  command->footer(
-      "Examples:\n  kraken cert revoke agent:app1\n  kraken cert revoke pki/ci/client.cert\n\nRequires authentication "
-      "to be enabled. A revocation is permanent; issue a new certificate to restore access.");
-  command->callback([&invocation, arguments] {
-    if (!arguments->list && arguments->what.empty()) throw CLI::RequiredError("what");
-    invocation.run = [&invocation, arguments] { return run_revoke(*arguments, invocation.output); };
-  });
+Commands cert_revoke_commands() {
+  return {command<run_revoke, RevokeArguments>(
+      "cert revoke", "Revoke certificates, including on open connections",
+      "Examples:\n  kraken cert revoke agent:app1\n  kraken cert revoke pki/ci/client.cert\n\n"
+      "Requires authentication to be enabled. A revocation is permanent; issue a new certificate to restore access.")};
 }
 
 }  // namespace kraken::tools

@@ -1,7 +1,6 @@
 // kraken grant, kraken revoke: who may do what with which repositories.
 
-#include <CLI/CLI.hpp>
-
+#include "src/base/json_fields.h"
 #include "tools/access/rights.h"
 #include "tools/command.h"
 #include "tools/image_names.h"
@@ -9,83 +8,78 @@
 namespace kraken::tools {
 namespace {
 
-struct Words {
-  std::string host;
-  std::string to;
-  std::string may;
+struct RightArguments {
+  std::string host, to, may;
   std::vector<std::string> repositories;
+
+  std::vector<Option> declare_right(Options& options) {
+    const std::vector<Option> positionals{
+        options.add("to", to, arg::kText,
+                    "Subject: user:NAME, robot:NAME, agent:LABEL, group:NAME, group:users, group:agents or anyone"),
+        options.add("may", may, arg::kText,
+                    "Comma-separated permissions: list, pull, push, overwrite, delete, preheat, admin"),
+        options.add("repositories", repositories, arg::kImage,
+                    "Repository patterns: `*` matches one path component, `**` any number")};
+    options.host(host);
+    return positionals;
+  }
 };
 
-int list(const Words& words, Output output) {
-  const auto answer = AdminSession(words.host).call(api::kPermissions.list());
-  if (!answer) return report(answer.error(), "grant");
-  if (output == Output::kJson) {
-    fmt::print("{}\n", json_list(message_text(*answer), "rules"));
-    return kExitOk;
+struct GrantArguments : RightArguments {
+  void declare(Options& options) {
+    declare_right(options);
+    options.output();
+    options.refuse_if([this] { return !to.empty() && repositories.empty(); },
+                      "grant: specify a subject, permissions and repositories");
   }
-  std::vector<std::vector<std::string>> rows{{"SUBJECT", "PERMISSIONS", "REPOSITORIES"}};
+};
+
+struct RevokeRightArguments : RightArguments {
+  void declare(Options& options) {
+    for (const Option& positional : declare_right(options)) positional.required();
+  }
+};
+
+Outcome list_grants(const std::string& host) {
+  const auto answer = AdminSession(host).call(api::kPermissions.list());
+  if (!answer) return failure(answer.error(), "grant");
+  Rows rows{{"SUBJECT", "PERMISSIONS", "REPOSITORIES"}};
   for (const auto& rule : answer->rules)
-    rows.push_back({rule.to, fmt::to_string(fmt::join(rule.may, ",")), rule.repositories});
-  fmt::print("{}", format_table(rows));
-  return kExitOk;
+    rows.push_back({rule.to, fmt::to_string(fmt::join(rule.may, ",")), pod_name(rule.repositories)});
+  return value_of(answer->rules, format_table(rows));
 }
 
-int change(const Words& words, const auto& route, std::string_view verb) {
-  const std::string may = words.may == "all" ? "" : words.may;
-  int first_failure = kExitOk;  // a failure must not leave the other patterns untouched
-  for (const std::string& repositories : words.repositories) {
-    const int code = change_rights(words.host, route({words.to, repositories, may}),
-                                   fmt::format("{}: {} {} on {}", words.to, verb, words.may, repositories));
+/// A failure does not leave the other patterns untouched. The first one gives the exit code.
+Outcome change_each_pattern(const RightArguments& arguments, const auto& route, std::string_view verb, Printer& out) {
+  const std::string may = arguments.may == "all" ? "" : arguments.may;
+  ExitCode first_failure = kExitOk;
+  for (const std::string& repositories : arguments.repositories) {
+    const std::string done = fmt::format("{}: {} {} on {}", arguments.to, verb, arguments.may, pod_name(repositories));
+    const ExitCode code = out.conclude(change_rights(arguments.host, route({arguments.to, repositories, may}), done));
     if (first_failure == kExitOk) first_failure = code;
   }
   return first_failure;
 }
 
-CLI::App* add_words(CLI::App* command, const std::shared_ptr<Words>& words) {
-  command->add_option("to", words->to,
-                      "Subject: user:NAME, robot:NAME, agent:LABEL, group:NAME, group:users, group:agents or anyone");
-  command->add_option("may", words->may,
-                      "Comma-separated permissions: list, pull, push, overwrite, delete, preheat, admin");
-  command
-      ->add_option("repositories", words->repositories,
-                   "Repository patterns: `*` matches one path component, `**` any number")
-      ->type_name(kImageName);
-  add_host_option(*command, words->host);
-  return command;
+Outcome grant_right(const RightArguments& arguments, Printer& out) {
+  if (arguments.to.empty()) return list_grants(arguments.host);
+  return change_each_pattern(arguments, api::kPermissions.grant, "granted", out);
+}
+
+Outcome revoke_right(const RightArguments& arguments, Printer& out) {
+  return change_each_pattern(arguments, api::kPermissions.revoke, "revoked", out);
 }
 
 }  // namespace
 
-void add_grant(CLI::App& app, Invocation& invocation) {
-  auto words = std::make_shared<Words>();
-  CLI::App* command =
-      add_words(add_command(app, "grant", "Grant permissions on repositories, or list grants if given no arguments",
-                            kAccessGroup),
-                words);
-  add_output_option(*command, invocation);
-  command->footer(
-      "Examples:\n  kraken grant user:alice push,overwrite 'team-a/**'\n  kraken grant group:agents pull '**'\n  "
-      "kraken "
-      "grant");
-  command->callback([&invocation, words] {
-    if (!words->to.empty() && words->repositories.empty())
-      throw CLI::ValidationError("grant", "specify a subject, permissions and repositories");
-    invocation.run = [&invocation, words] {
-      return words->to.empty() ? list(*words, invocation.output) : change(*words, api::kPermissions.grant, "granted");
-    };
-  });
-}
-
-void add_revoke(CLI::App& app, Invocation& invocation) {
-  auto words = std::make_shared<Words>();
-  CLI::App* command =
-      add_words(add_command(app, "revoke", "Revoke permissions granted with `kraken grant`", kAccessGroup), words);
-  for (const char* name : {"to", "may", "repositories"}) command->get_option(name)->required();
-  command->footer(
-      "Examples:\n  kraken revoke user:alice overwrite 'team-a/**'\n  kraken revoke user:alice all 'team-a/**'");
-  command->callback([&invocation, words] {
-    invocation.run = [words] { return change(*words, api::kPermissions.revoke, "revoked"); };
-  });
+Commands grant_commands() {
+  return {command<grant_right, GrantArguments>(
+              "grant", "Grant permissions on repositories, or list grants if given no arguments",
+              "Examples:\n  kraken grant user:alice push,overwrite 'team-a/**'\n"
+              "  kraken grant group:agents pull '**'\n  kraken grant"),
+          command<revoke_right, RevokeRightArguments>("revoke", "Revoke permissions granted with `kraken grant`",
+                                                      "Examples:\n  kraken revoke user:alice overwrite 'team-a/**'\n"
+                                                      "  kraken revoke user:alice all 'team-a/**'")};
 }
 
 }  // namespace kraken::tools

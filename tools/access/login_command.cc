@@ -1,15 +1,10 @@
 // kraken login, kraken logout
 
-#include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
-
 #include "src/api/admin.h"
 #include "src/api/registry.h"
+#include "src/base/json_fields.h"
 #include "src/base/printable.h"
 #include "src/core/base64.h"
-#include "src/core/json_text.h"
-#include "src/node/access/subject.h"
-#include "src/node/access/tokens.h"
 #include "tools/access/login_authority.h"
 #include "tools/access/sso.h"
 #include "tools/admin_session.h"
@@ -25,11 +20,24 @@ struct LoginArguments {
   std::string ca;
   std::string token;
   bool sso = false;
+
+  void declare(Options& options) {
+    options.add("-u,--username,user", user, arg::text("USERNAME"), "User name");
+    options.add("--sso", sso, "Sign on in a browser, with the cluster's identity provider").excludes("--username");
+    options.host(host, "Log in to this node (HOST[:REGISTRY_PORT])");
+    options.add("--ca", ca, arg::kFile,
+                "Trust this CA file. Defaults to KRAKEN_CA, then a CA that this host already trusts, then the "
+                "cluster's own once you confirm its fingerprint");
+    options.add("--token", token, arg::text("TOKEN"), "Confirm the cluster's CA by this join token, which is not sent")
+        .environment("KRAKEN_TOKEN");
+    options.refuse_if([this] { return !sso && user.empty(); }, "login: specify a user name, or --sso");
+  }
 };
 
-Result<> log_in(const LoginArguments& arguments) {
+/// Returns the line that confirms it.
+Result<std::string> verify_and_save(const LoginArguments& arguments) {
   Caller caller;
-  KR_TRY(Target node, find_asked(caller, arguments.host, Asked::kPush));
+  KR_TRY(Target node, find_asked(caller, arguments.host, ServerKind::kPush));
   if (const auto url = parse_target(arguments.host, 443);
       arguments.host.starts_with("https://") && url && caller.accepts(*url, std::chrono::seconds(2)))
     node = *url;
@@ -51,66 +59,53 @@ Result<> log_in(const LoginArguments& arguments) {
   const std::string user = arguments.sso ? subject : arguments.user;
   KR_TRY(const UniqueFd lock, lock_login());
   KR_TRY(const std::string file, save_login(login, true));
-  fmt::print("Logged in to {} as {}; the credentials are stored unencrypted in {}\n", node.host, user, file);
-  return {};
+  return fmt::format("Logged in to {} as {}; the credentials are stored unencrypted in {}\n", node.host, user, file);
 }
 
-Result<int> show_identity(const AdminSession& cluster) {
-  KR_TRY(const std::string text, cluster.text(api::Request(api::kConsole.session)));
-  const auto session = nlohmann::json::parse(text, nullptr, false);
-  if (!session.is_object()) return fail(Code::kProtocol, "{} is not a kraken node", cluster.node.host);
-  const nlohmann::json subject = session.value("subject", nlohmann::json());
-  const std::string address = fmt::format("{}:{}", cluster.node.host, cluster.node.port);
-  cluster.print(
-      "whoami", {{"subject", subject}, {"address", address}},
-      fmt::format("{} at {}\n",
-                  subject.is_string() ? printable(subject.get<std::string>()) : "Anyone, since authentication is off,",
-                  address));
-  return kExitOk;
+Outcome log_in(const LoginArguments& arguments) {
+  const auto done = verify_and_save(arguments);
+  if (!done) return failure(done.error(), "login");
+  return Value{*done};
+}
+
+struct CurrentUser {
+  std::optional<std::string> subject{};  // There is none if authentication is off.
+  std::string address{};
+  void fields(this auto& s, auto each) { KR_ADDED(subject, address) }
+};
+
+Outcome show_identity(const AdminSession& cluster) {
+  KR_TRY(CurrentUser user, cluster.call_as<CurrentUser>(api::Request(api::kConsole.session)));
+  user.address = fmt::format("{}:{}", cluster.node.host, cluster.node.port);
+  const std::string subject = user.subject ? printable(*user.subject) : "Anyone, since authentication is off,";
+  return cluster.document("whoami", user, fmt::format("{} at {}\n", subject, user.address));
+}
+
+struct LogoutArguments {
+  std::string host;
+
+  void declare(Options& options) {
+    options.add("--host", host, arg::kHost, "Log out only from this cluster (HOST), instead of from all");
+  }
+};
+
+Outcome log_out(const LogoutArguments& arguments) {
+  const auto target = client::parse_target(arguments.host, 0);
+  const auto done = forget_logins(target ? target->host : arguments.host);
+  forget_unused_authorities();
+  return outcome_of(done, "logout");
 }
 
 }  // namespace
 
-void add_login(CLI::App& app, Invocation& invocation) {
-  auto arguments = std::make_shared<LoginArguments>();
-  CLI::App* login = add_command(
-      app, "login", "Verify a password or token from standard input, and save it for later commands", kAccessGroup);
-  CLI::Option* user = login->add_option("-u,--username,user", arguments->user, "User name");
-  login->add_flag("--sso", arguments->sso, "Sign on in a browser, with the cluster's identity provider")
-      ->excludes(user);
-  add_host_option(*login, arguments->host, "Log in to this node (HOST[:REGISTRY_PORT])");
-  login->add_option("--ca", arguments->ca,
-                    "Trust this CA file. Defaults to KRAKEN_CA, then a CA that this host already trusts, then the "
-                    "cluster's own once you confirm its fingerprint");
-  login->add_option("--token", arguments->token, "Confirm the cluster's CA by this join token, which is not sent")
-      ->envname("KRAKEN_TOKEN");
-  login->footer(
-      "Example:\n  kraken login alice --host 10.0.0.1:5000\n\nThe password is sent only to that host and its "
-      "cluster's nodes, over TLS with a trusted CA.");
-  login->callback([&invocation, arguments] {
-    if (!arguments->sso && arguments->user.empty())
-      throw CLI::ValidationError("login", "specify a user name, or --sso");
-    invocation.run = [arguments] {
-      const auto done = log_in(*arguments);
-      return done ? int{kExitOk} : report(done.error(), "login");
-    };
-  });
-
-  add_admin_command(app, invocation, "whoami", "Show the user and address that commands use", show_identity,
-                    kAccessGroup)
-      ->footer("Example:\n  kraken whoami");
-
-  CLI::App* logout = add_command(app, "logout", "Delete the credentials saved by `kraken login`", kAccessGroup);
-  logout->footer("Example:\n  kraken logout");
-  logout->add_option("--host", arguments->host, "Log out only from this cluster (HOST), instead of from all");
-  logout->callback([&invocation, arguments] {
-    invocation.run = [arguments] {
-      const auto target = client::parse_target(arguments->host, 0);
-      const auto done = forget_logins(target ? target->host : arguments->host);
-      forget_unused_authorities();
-      return done ? int{kExitOk} : report(done.error(), "logout");
-    };
-  });
+Commands login_commands() {
+  return {command<log_in, LoginArguments>(
+              "login", "Verify a password or token from standard input, and save it for later commands",
+              "Example:\n  kraken login alice --host 10.0.0.1:5000\n\n"
+              "The password is sent only to that host and its cluster's nodes, over TLS with a trusted CA."),
+          command<show_identity>("whoami", "Show the user and address that commands use", "Example:\n  kraken whoami"),
+          command<log_out, LogoutArguments>("logout", "Delete the credentials saved by `kraken login`",
+                                            "Example:\n  kraken logout")};
 }
 
 }  // namespace kraken::tools

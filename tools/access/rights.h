@@ -6,12 +6,9 @@
 
 namespace kraken::tools {
 
-/// Prints `done` only if it is true on all nodes. Returns the exit code.
-int change_rights(const std::string& host, api::Call<api::Saved> change, const std::string& done);
-/// Its second half.
-int print_saved(const api::Saved& saved, const std::string& done);
-
-/// The list at `key` of a message, as JSON.
-std::string json_list(const std::string& message, const char* key);
+/// Its value is the line `done`, but only if the change has reached all nodes.
+Outcome change_rights(const std::string& host, api::Call<api::Saved> change, const std::string& done);
+/// This is the second half of change_rights.
+Outcome saved_rights(const api::Saved& saved, const std::string& done);
 
 }  // namespace kraken::tools

@@ -16,8 +16,8 @@
 #include "src/net/deadline.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
-#include "src/node/access/subject.h"
-#include "src/node/access/tokens.h"
+#include "src/registry/auth/jwt.h"
+#include "src/registry/auth/subject.h"
 #include "tools/caller.h"
 
 namespace kraken::tools {

@@ -1,12 +1,11 @@
 // kraken user: those who log in. kraken group: who belongs together.
 
-#include <CLI/CLI.hpp>
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
+#include "src/base/json_fields.h"
 #include "src/base/printable.h"
 #include "src/core/base64.h"
-#include "src/node/access/htpasswd.h"
+#include "src/registry/auth/htpasswd.h"
 #include "tools/access/rights.h"
 #include "tools/command.h"
 #include "tools/credentials.h"
@@ -15,12 +14,65 @@
 namespace kraken::tools {
 namespace {
 
-struct Words {
-  std::string host;
+struct UserName {
   std::string name;
-  std::vector<std::string> who;
+
+  void declare(Options& options) { options.add("name", name, arg::kText, "User name").required(); }
+};
+
+struct UserArguments : UserName {
+  std::string host;
+
+  void declare(Options& options) {
+    UserName::declare(options);
+    options.host(host);
+  }
+};
+
+struct AddUserArguments : UserArguments {
   bool replace = false;
+
+  void declare(Options& options) {
+    options.add("--replace", replace, "Change the password if the user exists; they keep their permissions");
+    UserArguments::declare(options);
+  }
+};
+
+struct ListUsersArguments {
+  std::string host;
+
+  void declare(Options& options) {
+    options.host(host);
+    options.output();
+  }
+};
+
+struct SubjectArguments {
+  std::string subject;
   bool unknown = false;
+
+  Option declare(Options& options) {
+    const Option positional =
+        options.add("subject", subject, arg::kText,
+                    "A user's name, also at an issuer; or user:NAME, user:ISSUER/NAME, robot:NAME or agent:LABEL");
+    options.add("--unknown", unknown, "Accept a name that the cluster does not know, for every issuer");
+    return positional;
+  }
+};
+
+struct EnableArguments : SubjectArguments {
+  void declare(Options& options) { SubjectArguments::declare(options).required(); }
+};
+
+struct MemberArguments {
+  std::string name, host;
+  std::vector<std::string> who;
+
+  void declare(Options& options) {
+    options.add("name", name, arg::kText, "Group name, such as team-a; rules refer to it as group:team-a").required();
+    options.add("who", who, arg::kText, "Members: user:NAME, robot:NAME or agent:LABEL").required();
+    options.host(host);
+  }
 };
 
 /// Nodes get only the hash, so they cannot check this.
@@ -33,180 +85,146 @@ Result<std::string> read_new_password() {
   return password;
 }
 
-int make_line(const Words& words, Output /*output*/) {
+Outcome hash_password(const UserName& arguments) {
   const auto password = read_new_password();
-  const auto line = password ? access::line_of(words.name, *password) : password;
-  if (!line) return report(line.error(), "user hash");
-  fmt::print("{}\n", *line);
-  return kExitOk;
+  const auto line = password ? access::line_of(arguments.name, *password) : password;
+  if (!line) return failure(line.error(), "user hash");
+  return Value{*line + "\n"};
 }
 
 /// The password stays here: nodes get its hash.
-Result<api::Saved> put_user(const Words& words) {
-  const AdminSession cluster(words.host);
+Result<api::Saved> put_user(const AddUserArguments& arguments) {
+  const AdminSession cluster(arguments.host);
   KR_CHECK(cluster.connect(api::kPermissions.put_user.ports));  // the list is also served on another port
   // Also with --replace: without a CA this is plain HTTP, which a node with TLS must refuse before it gets the hash.
   KR_TRY(const api::Directory directory, cluster.call(api::kPermissions.list()));
-  if (!words.replace && std::ranges::count(directory.users, words.name, &api::Directory::User::name) > 0)
-    return fail(Code::kConflict, "user {} exists; pass --replace to change their password", words.name);
+  if (!arguments.replace && std::ranges::count(directory.users, arguments.name, &api::Directory::User::name) > 0)
+    return fail(Code::kConflict, "user {} exists; pass --replace to change their password", arguments.name);
   KR_TRY(const std::string password, read_new_password());
-  KR_TRY(const std::string line, access::line_of(words.name, password));
-  return cluster.call(api::kPermissions.put_user({words.name, words.replace}, line.substr(words.name.size() + 1)));
+  KR_TRY(const std::string line, access::line_of(arguments.name, password));
+  return cluster.call(
+      api::kPermissions.put_user({arguments.name, arguments.replace}, line.substr(arguments.name.size() + 1)));
 }
 
-int add(const Words& words, Output /*output*/) {
-  const auto saved = put_user(words);
-  if (saved) return print_saved(*saved, words.name + " can log in with this password");
-  const int code = report(saved.error(), "user add");
-  return saved.error().code == Code::kConflict ? int{kExitChanged} : code;
+Outcome add_user(const AddUserArguments& arguments) {
+  const auto saved = put_user(arguments);
+  if (saved) return saved_rights(*saved, arguments.name + " can log in with this password");
+  const Error& error = saved.error();
+  return failure(error, "user add").exits_with(error.code == Code::kConflict ? kExitChanged : exit_code_of(error));
 }
 
-Result<int> change_password(const AdminSession& cluster) {
+Outcome change_password(const AdminSession& cluster) {
   KR_CHECK(cluster.connect(api::kPermissions.change_password.ports));
   auto login = saved_login(cluster.node.host, cluster.node.port);
   if (!login) return fail(Code::kDenied, "log in with your current password first: `kraken login NAME`");
   const std::string user = login->basic().first;
   KR_TRY(const std::string password, read_new_password());
   KR_TRY(const std::string line, access::line_of(user, password));
-  api::Call<api::Saved> call = api::kPermissions.change_password();
-  call.body = line.substr(user.size() + 1);
-  KR_TRY(const api::Saved saved, cluster.call(std::move(call)));
+  KR_TRY(const api::Saved saved, cluster.call(api::kPermissions.change_password({}, line.substr(user.size() + 1))));
   login->authorization = "Basic " + base64(user + ":" + password);
   KR_TRY(const UniqueFd lock, lock_login());
   KR_CHECK(save_login(*login, false));
-  cluster.print_message("user.password", saved, "The password of " + user + " is changed\n");
-  return partial_unless_empty(saved.behind, "the change is saved, but not yet applied on");
+  return Outcome(cluster.document("user.password", saved, "The password of " + user + " is changed\n"))
+      .except_on(saved.behind, kNotAppliedOn);
 }
 
-Result<int> list_groups(const AdminSession& cluster) {
+struct GroupMembers {
+  std::map<std::string, std::vector<std::string>> groups{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(groups) }
+};
+
+Outcome list_groups(const AdminSession& cluster) {
   auto call = api::kPermissions.list();
   call.set("groups", "true");
   KR_TRY(const api::Directory directory, cluster.call(std::move(call)));
   std::map<std::string, std::vector<std::string>> members;
   for (const auto& [who, groups] : directory.groups)
     for (const std::string& group : groups) members[group.substr(group.find(':') + 1)].push_back(who);
-  std::vector<std::vector<std::string>> rows{{"GROUP", "MEMBERS"}};
+  Rows rows{{"GROUP", "MEMBERS"}};
   for (const auto& [group, all] : members) rows.push_back({group, fmt::to_string(fmt::join(all, " "))});
-  cluster.print("groups", {{"groups", members}}, format_table(rows));
-  return kExitOk;
+  return cluster.document("groups", GroupMembers{members}, format_table(rows));
 }
 
-int remove(const Words& words, Output /*output*/) {
-  return change_rights(words.host, api::kPermissions.remove_user({words.name}),
-                       words.name + " was deleted, along with their group memberships and permissions");
+Outcome remove_user(const UserArguments& arguments) {
+  return change_rights(arguments.host, api::kPermissions.remove_user({arguments.name}),
+                       arguments.name + " was deleted, along with their group memberships and permissions");
 }
 
-int list(const Words& words, Output output) {
-  const auto answer = AdminSession(words.host).call(api::kPermissions.list());
-  if (!answer) return report(answer.error(), "user list");
-  if (output == Output::kJson) {
-    fmt::print("{}\n", json_list(message_text(*answer), "users"));
-    return kExitOk;
-  }
-  std::vector<std::vector<std::string>> rows{{"USER", "GROUPS"}};
+Outcome list_users(const ListUsersArguments& arguments) {
+  const auto answer = AdminSession(arguments.host).call(api::kPermissions.list());
+  if (!answer) return failure(answer.error(), "user list");
+  Rows rows{{"USER", "GROUPS"}};
   for (const auto& user : answer->users) rows.push_back({user.name, fmt::to_string(fmt::join(user.groups, " "))});
-  fmt::print("{}", format_table(rows));
-  return kExitOk;
+  return value_of(answer->users, format_table(rows));
 }
 
-Result<int> set_disabled(const std::shared_ptr<Words>& words, bool disables, const AdminSession& cluster) {
-  if (words->name.empty() && disables) {
-    KR_TRY(const auto list, cluster.call(api::kTeams.disabled()));
-    cluster.print_message(
-        "disabled", list,
-        list.names.empty() ? "No subject is disabled.\n" : fmt::format("{}\n", fmt::join(list.names, "\n")));
-    return kExitOk;
-  }
-  const auto& route = disables ? api::kTeams.disable : api::kTeams.enable;
-  KR_TRY(const auto applied, cluster.call(route({words->name, words->unknown})));
-  if (applied.subjects.empty() && !applied.warning.empty() && !words->unknown)  // a node of 0.6.0 only warns
+Outcome change_subject(const SubjectArguments& arguments, const auto& route, std::string_view state,
+                       const AdminSession& cluster) {
+  KR_TRY(const teams::Applied applied, cluster.call(route({arguments.subject, arguments.unknown})));
+  if (applied.subjects.empty() && !applied.warning.empty() && !arguments.unknown)  // A node of 0.6.0 only warns.
     return fail(Code::kNotFound, "{}; pass --unknown if the name is right", printable(applied.warning));
   std::string text;
-  for (const std::string& subject : applied.subjects.empty() ? teams::Names{words->name} : applied.subjects)
-    text += printable(subject) + (disables ? " is disabled\n" : " is enabled\n");
-  return print_applied(cluster, "user", applied, text);
+  for (const std::string& subject : applied.subjects.empty() ? teams::Names{arguments.subject} : applied.subjects)
+    append_to(text, "{} is {}\n", printable(subject), state);
+  return applied_change(cluster, "user", applied, text);
 }
 
-int change_group(const Words& words, const auto& route, std::string_view verb) {
-  for (const std::string& who : words.who) {
-    const int code =
-        change_rights(words.host, route({words.name, who}), fmt::format("{} {} group:{}", who, verb, words.name));
+Outcome disable_subject(const SubjectArguments& arguments, const AdminSession& cluster) {
+  if (!arguments.subject.empty()) return change_subject(arguments, api::kTeams.disable, "disabled", cluster);
+  KR_TRY(const auto list, cluster.call(api::kTeams.disabled()));
+  return cluster.document(
+      "disabled", list,
+      list.names.empty() ? "No subject is disabled.\n" : fmt::format("{}\n", fmt::join(list.names, "\n")));
+}
+
+Outcome enable_subject(const SubjectArguments& arguments, const AdminSession& cluster) {
+  return change_subject(arguments, api::kTeams.enable, "enabled", cluster);
+}
+
+Outcome change_group(const MemberArguments& arguments, const auto& route, std::string_view verb, Printer& out) {
+  for (const std::string& who : arguments.who) {
+    const std::string done = fmt::format("{} {} group:{}", who, verb, arguments.name);
+    const ExitCode code = out.conclude(change_rights(arguments.host, route({arguments.name, who}), done));
     if (code != kExitOk) return code;
   }
   return kExitOk;
 }
 
-int enter(const Words& words, Output /*output*/) { return change_group(words, api::kPermissions.add_member, "is in"); }
-int leave(const Words& words, Output /*output*/) {
-  return change_group(words, api::kPermissions.remove_member, "is no longer in");
+Outcome add_members(const MemberArguments& arguments, Printer& out) {
+  return change_group(arguments, api::kPermissions.add_member, "is in", out);
 }
 
-using Run = int (*)(const Words&, Output);
-
-CLI::App* add_verb(CLI::App& above, Invocation& invocation, const std::string& verb, const std::string& help,
-                   const std::shared_ptr<Words>& words, Run run) {
-  CLI::App* command = add_command(above, verb, help);
-  command->callback([&invocation, words, run] {
-    invocation.run = [&invocation, words, run] { return run(*words, invocation.output); };
-  });
-  return command;
+Outcome remove_members(const MemberArguments& arguments, Printer& out) {
+  return change_group(arguments, api::kPermissions.remove_member, "is no longer in", out);
 }
 
 }  // namespace
 
-void add_user(CLI::App& app, Invocation& invocation) {
-  CLI::App* user = add_command(app, "user", "Manage users", kAccessGroup);
-  user->require_subcommand(1);
-  auto words = std::make_shared<Words>();
-  CLI::App* added = add_verb(*user, invocation, "add",
-                             "Create a user, with a password of at least 8 characters from standard input", words, add);
-  added->add_flag("--replace", words->replace, "Change the password if the user exists; they keep their permissions");
-  added->footer("Example:\n  kraken user add alice");
-  CLI::App* removed = add_verb(*user, invocation, "remove",
-                               "Delete a user and revoke their permissions and certificates", words, remove);
-  for (CLI::App* command : {added, removed}) {
-    command->add_option("name", words->name, "User name")->required();
-    add_host_option(*command, words->host);
-  }
-  CLI::App* listed = add_verb(*user, invocation, "list", "List the users created with `kraken user add`", words, list);
-  add_host_option(*listed, words->host);
-  add_output_option(*listed, invocation);
-  add_admin_command(*user, invocation, "password", "Change your own password to the one read from standard input",
-                    change_password)
-      ->footer("Example:\n  kraken user password");
-  for (const bool disables : {true, false}) {
-    const std::string verb = disables ? "disable" : "enable";
-    const char* const help = disables ? "Reject a subject's credentials at once, or list the disabled ones"
-                                      : "Accept a disabled subject again";
-    CLI::App* command =
-        add_admin_command(*user, invocation, verb, help, std::bind_front(set_disabled, words, disables));
-    command
-        ->add_option("subject", words->name,
-                     "A user's name, also at an issuer; or user:NAME, user:ISSUER/NAME, robot:NAME or agent:LABEL")
-        ->required(!disables);
-    command->add_flag("--unknown", words->unknown, "Accept a name that the cluster does not know, for every issuer");
-    command->footer("Example:\n  kraken user " + verb + " carol@example.com");
-  }
-  CLI::App* hash = add_verb(*user, invocation, "hash",
-                            "Print an access.htpasswd line for a password read from standard input", words, make_line);
-  hash->add_option("name", words->name, "User name")->required();
-  hash->footer("Example:\n  kraken user hash alice >> /etc/kraken/users");
-}
-
-void add_group(CLI::App& app, Invocation& invocation) {
-  CLI::App* group = add_command(app, "group", "Manage groups of users, robots and agents", kAccessGroup);
-  group->require_subcommand(1);
-  auto words = std::make_shared<Words>();
-  add_admin_command(*group, invocation, "list", "List the groups that you administer, with their members", list_groups)
-      ->footer("Example:\n  kraken group list");
-  for (CLI::App* command : {add_verb(*group, invocation, "add", "Add members to a group", words, enter),
-                            add_verb(*group, invocation, "remove", "Remove members from a group", words, leave)}) {
-    command->add_option("name", words->name, "Group name, such as team-a; rules refer to it as group:team-a")
-        ->required();
-    command->add_option("who", words->who, "Members: user:NAME, robot:NAME or agent:LABEL")->required();
-    add_host_option(*command, words->host);
-    command->footer(fmt::format("Example:\n  kraken group {} team-a user:alice user:bob", command->get_name()));
-  }
+Commands user_commands() {
+  return {
+      command_group("user", "Manage users"),
+      command<add_user, AddUserArguments>("user add",
+                                          "Create a user, with a password of at least 8 characters from standard input",
+                                          "Example:\n  kraken user add alice"),
+      command<remove_user, UserArguments>("user remove", "Delete a user and revoke their permissions and certificates"),
+      command<list_users, ListUsersArguments>("user list", "List the users created with `kraken user add`"),
+      command<change_password>("user password", "Change your own password to the one read from standard input",
+                               "Example:\n  kraken user password"),
+      command<disable_subject, SubjectArguments>("user disable",
+                                                 "Reject a subject's credentials at once, or list the disabled ones",
+                                                 "Example:\n  kraken user disable carol@example.com"),
+      command<enable_subject, EnableArguments>("user enable", "Accept a disabled subject again",
+                                               "Example:\n  kraken user enable carol@example.com"),
+      command<hash_password, UserName>("user hash",
+                                       "Print an access.htpasswd line for a password read from standard input",
+                                       "Example:\n  kraken user hash alice >> /etc/kraken/users"),
+      command_group("group", "Manage groups of users, robots and agents"),
+      command<list_groups>("group list", "List the groups that you administer, with their members",
+                           "Example:\n  kraken group list"),
+      command<add_members, MemberArguments>("group add", "Add members to a group",
+                                            "Example:\n  kraken group add team-a user:alice user:bob"),
+      command<remove_members, MemberArguments>("group remove", "Remove members from a group",
+                                               "Example:\n  kraken group remove team-a user:alice user:bob")};
 }
 
 }  // namespace kraken::tools

@@ -5,15 +5,13 @@
 #include <re2/re2.h>
 #include <unistd.h>
 
-#include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
-
 #include "config/values.h"
 #include "src/api/messages/backup.h"
 #include "src/base/printable.h"
 #include "src/core/repository_pattern.h"
 #include "tools/admin_session.h"
 #include "tools/cluster/backup_results.h"
+#include "tools/command.h"
 #include "tools/confirm.h"
 #include "tools/host_config.h"
 #include "tools/job_follower.h"
@@ -21,15 +19,6 @@
 
 namespace kraken::tools {
 namespace {
-
-using json = nlohmann::ordered_json;
-
-struct BackupArguments {
-  backup::Request request;
-  std::string host, source, sample;
-  std::string config = kNodeFile, directory = "/var/tmp";
-  bool yes = false, missing = false;
-};
 
 /// One line on standard error: redrawn on a terminal, and otherwise repeated every ten seconds.
 class PhaseLine {
@@ -59,67 +48,34 @@ class PhaseLine {
   MonotonicTime printed_ = system_clock().monotonic();
 };
 
-/// Prints the events and the result. Returns the problems.
+/// Emits the events and the result, and returns the problems.
 Result<std::vector<std::string>> follow_operation(const std::string& host, const std::string& operation,
-                                                  backup::Request request, Output output) {
+                                                  backup::Request request, Printer& out) {
   request.operation = operation;
-  std::string line;
   PhaseLine phase;
-  const auto print = [&](const json& fields) {
-    line = fields.dump();
+  const auto print_event = [&](const std::string& line) {
     const auto event = parse_message<backup::Event>(line).value_or(backup::Event{"note", line});
     if (event.event == "progress") return phase.show(event);
     phase.clear();
-    if (output == Output::kJson) {
-      fmt::print("{}\n", line);
-    } else if (!fields.contains("schema")) {
-      fmt::print(event.event == "note" ? stderr : stdout, "{}\n", printable(event.text));
-    }
+    const bool is_note = event.event == "note";
+    if (is_note) out.progress(printable(event.text));
+    out.emit({is_note ? "" : printable(event.text) + "\n", line});
     flush_output();
   };
-  KR_CHECK(follow_job(AdminSession(host), api::kBackup.run(request), "schema", print));
-  KR_TRY(const auto outcome, parse_message<backup::Outcome>(line));
-  if (outcome.event != "result") {
-    Error error{.detail = outcome.text};
+  KR_TRY(const std::string last, follow_job(AdminSession(host), api::kBackup.run(request), "schema", print_event));
+  phase.clear();
+  out.emit({"", last});
+  KR_TRY(const auto ending, parse_message<backup::Outcome>(last));
+  if (ending.event != "result") {
+    Error error{.detail = ending.text};
     for (int code = 0; code <= std::to_underlying(Code::kPending); ++code)
-      if (info(static_cast<Code>(code)).name == outcome.code) error.code = static_cast<Code>(code);
+      if (info(static_cast<Code>(code)).name == ending.code) error.code = static_cast<Code>(code);
     return std::unexpected(error);
   }
-  KR_TRY(const std::string text, backup_result_text(operation, line, outcome.dry_run));
-  if (output == Output::kTable) fmt::print("{}", text);
+  KR_TRY(const std::string text, backup_result_text(operation, last, ending.dry_run));
+  out.emit(only_as_text(text));
   flush_output();
-  return outcome.problems;
-}
-
-/// Shows the plan first. Returns an exit code unless the operator agrees.
-std::optional<int> confirm_plan(const std::string& operation, const BackupArguments& arguments, Output output) {
-  backup::Request plan = arguments.request;
-  plan.dry_run = true;
-  if (const int code = run_backup_operation(arguments.host, operation, plan, output);
-      code != kExitOk && code != kExitPartial)
-    return code;
-  const auto answer = confirm("Continue?");
-  if (!answer) fmt::print(stderr, "kraken: cannot prompt for confirmation; pass `--yes` to {}\n", operation);
-  return answer.value_or(false) ? std::nullopt : std::optional<int>(kExitFailed);
-}
-
-int run_backup(const std::string& operation, BackupArguments arguments, Output output) {
-  static const re2::RE2 kSetPath("(.+)/kraken-backup(?:/([^/]+))?/*");
-  backup::Request& request = arguments.request;
-  if (!arguments.source.empty() && !re2::RE2::FullMatch(arguments.source, kSetPath, &request.location, &request.id))
-    (arguments.source.contains('/') ? request.location : request.id) = arguments.source;
-  if (!arguments.sample.empty()) {
-    if (arguments.sample.ends_with('%')) arguments.sample.pop_back();
-    const auto percent = config::parse_integer(arguments.sample);
-    if (!percent) return refused(percent.error().within("--sample"));
-    request.sample = *percent;
-  }
-  if (operation == "drill") request.record = true;
-  if (operation == "drill") return run_drill(arguments.config, arguments.directory, request, output);
-  if (arguments.missing) return run_backup_operation(arguments.host, "repair", request, output);
-  if ((operation == "restore" || operation == "resume" || operation == "prune") && !arguments.yes && !request.dry_run)
-    if (const auto code = confirm_plan(operation, arguments, output)) return *code;
-  return run_backup_operation(arguments.host, operation, request, output);
+  return ending.problems;
 }
 
 /// A pattern as `kraken grant` takes it. As an expression, it would match no name with a second component.
@@ -134,103 +90,231 @@ std::string as_expression(std::string text) {
   return expression;
 }
 
-void add_restore_options(CLI::App& restore, BackupArguments& arguments) {
-  backup::Request& request = arguments.request;
-  auto* repo = restore.add_option(
-      "--repo", request.repo,
-      "Restore only these repositories: a pattern such as team-a/**, or a regular expression for the whole name");
-  repo->transform(as_expression);
-  auto* as = restore.add_option("--as", request.as, "Restore repositories below this prefix")->type_name("PREFIX");
-  restore.add_option("--at", request.at, "Use the newest backup completed by this time, such as 2026-03-01T14:00:00Z")
-      ->type_name("TIME");
-  restore.add_flag("--overwrite", request.overwrite, "Move unprotected tags back to their value in the backup");
-  restore.add_flag("--rights", request.rights, "Also restore users and permissions into a live cluster");
-  restore.add_flag("--from-other", request.from_other, "Accept another cluster's backup although this one has images");
-  auto* full =
-      restore.add_flag("--full", request.full, "Require a full restore, which is the default for an empty cluster");
-  restore.add_flag("--skip-damaged", request.skip_damaged,
-                   "Restore the intact images of a damaged backup, and exit with code 8");
-  restore.add_flag("--no-hash", request.no_hash, "Trust the blob files that the nodes already have");
-  restore.add_flag("--missing", arguments.missing, "Only refill lost blobs, as `kraken repair images` does")
-      ->excludes(repo, as, full);
+struct BackupArguments {
+  backup::Request request;
+  std::string host, source;
+  bool yes = false;
+
+  void declare(Options& options) {
+    options.host(host);
+    options.output();
+  }
+  void declare_location(Options& options) {
+    options.add("--from", request.location, arg::kDirectory, "Use this directory on the node instead of backup.to");
+  }
+  void declare_source(Options& options) {
+    declare_location(options);
+    options.add("backup", source, arg::kText,
+                "ID or path of a backup, or of the directory that holds it. Defaults to the newest complete one");
+  }
+  void declare_take_over(Options& options) {
+    options.add("--take-over", request.take_over,
+                "Confirm that the backed-up cluster is gone, so that this one may write to its backends, remotes, "
+                "webhooks and backups");
+  }
+  void declare_dry_run(Options& options) {
+    options.add("--dry-run", request.dry_run, "Show what would be done without doing it");
+  }
+  void declare_confirmation(Options& options) {
+    declare_dry_run(options);
+    options.add("--yes", yes, "Skip the confirmation prompt");
+  }
+
+  /// Returns the request with the location or the ID that `source` names.
+  backup::Request with_source() const {
+    static const re2::RE2 kSetPath("(.+)/kraken-backup(?:/([^/]+))?/*");
+    backup::Request whole = request;
+    if (!source.empty() && !re2::RE2::FullMatch(source, kSetPath, &whole.location, &whole.id))
+      (source.contains('/') ? whole.location : whole.id) = source;
+    return whole;
+  }
+};
+
+/// Shows the plan first, and asks the operator.
+Outcome run_if_confirmed(const std::string& operation, const BackupArguments& arguments, Printer& out) {
+  if (!arguments.yes && !arguments.request.dry_run) {
+    backup::Request plan = arguments.with_source();
+    plan.dry_run = true;
+    const ExitCode code = out.conclude(run_backup_operation(arguments.host, operation, plan, out));
+    if (code != kExitOk && code != kExitPartial) return code;
+    const auto answer = confirm("Continue?");
+    if (!answer)
+      return failure({Code::kInvalidArgument, "cannot prompt for confirmation; pass `--yes` to " + operation});
+    if (!*answer) return kExitFailed;
+  }
+  return run_backup_operation(arguments.host, operation, arguments.with_source(), out);
+}
+
+struct CreateBackupArguments : BackupArguments {
+  void declare(Options& options) {
+    BackupArguments::declare(options);
+    options.add("--to", request.location, arg::kDirectory, "Write to this directory on the node instead of backup.to");
+    options.add("--with-cached", request.with_cached, "Include images cached from upstream registries");
+    options.add("--without-backends", request.without_backends,
+                "Leave out images and layers that came with a backend and were never pulled");
+    options.add("--take-over", request.take_over,
+                "Use the location as it is: take it over from a cluster that no longer exists, or accept that earlier "
+                "backups are missing");
+    declare_dry_run(options);
+  }
+};
+
+Outcome create_backup(const BackupArguments& arguments, Printer& out) {
+  return run_backup_operation(arguments.host, "create", arguments.request, out);
+}
+
+struct ListBackupsArguments : BackupArguments {
+  void declare(Options& options) {
+    BackupArguments::declare(options);
+    declare_location(options);
+  }
+};
+
+Outcome list_backups(const BackupArguments& arguments, Printer& out) {
+  return run_backup_operation(arguments.host, "ls", arguments.request, out);
+}
+
+struct VerifyBackupArguments : BackupArguments {
+  std::string sample;
+
+  void declare(Options& options) {
+    BackupArguments::declare(options);
+    options.add("--record", request.record, "Record the result although the location belongs to another cluster");
+    declare_source(options);
+    options.add("--sample", sample, arg::text("PERCENT"),
+                "Hash only this percentage of the blobs, and check the size of the rest");
+  }
+};
+
+Outcome verify_backup(VerifyBackupArguments arguments, Printer& out) {
+  if (!arguments.sample.empty()) {
+    if (arguments.sample.ends_with('%')) arguments.sample.pop_back();
+    const auto percent = config::parse_integer(arguments.sample);
+    if (!percent) return refused(percent.error(), "--sample");
+    arguments.request.sample = *percent;
+  }
+  return run_backup_operation(arguments.host, "verify", arguments.with_source(), out);
+}
+
+struct PruneBackupsArguments : BackupArguments {
+  void declare(Options& options) {
+    BackupArguments::declare(options);
+    declare_location(options);
+    options.add("--keep-last", request.keep_last,
+                "Keep this many backups, whatever their age. Defaults to backup.keep_last");
+    options.add("--keep-days", request.keep_days, "Keep all backups younger than this. Defaults to backup.keep_days");
+    declare_confirmation(options);
+  }
+};
+
+Outcome prune_backups(const BackupArguments& arguments, Printer& out) {
+  return run_if_confirmed("prune", arguments, out);
+}
+
+struct RestoreArguments : BackupArguments {
+  bool missing = false;
+
+  void declare(Options& options) {
+    BackupArguments::declare(options);
+    declare_take_over(options);
+    declare_source(options);
+    options.add(
+        "--repo", request.repo, arg::kPattern,
+        "Restore only these repositories: a pattern such as team-a/**, or a regular expression for the whole name");
+    options.add("--as", request.as, arg::text("PREFIX"), "Restore repositories below this prefix");
+    options.add("--at", request.at, arg::text("TIME"),
+                "Use the newest backup completed by this time, such as 2026-03-01T14:00:00Z");
+    options.add("--overwrite", request.overwrite, "Move unprotected tags back to their value in the backup");
+    options.add("--rights", request.rights, "Also restore users and permissions into a live cluster");
+    options.add("--from-other", request.from_other, "Accept another cluster's backup although this one has images");
+    options.add("--full", request.full, "Require a full restore, which is the default for an empty cluster");
+    options.add("--skip-damaged", request.skip_damaged,
+                "Restore the intact images of a damaged backup, and exit with code 8");
+    options.add("--no-hash", request.no_hash, "Trust the blob files that the nodes already have");
+    options.add("--missing", missing, "Only refill lost blobs, as `kraken repair images` does")
+        .excludes("--repo")
+        .excludes("--as")
+        .excludes("--full");
+    declare_confirmation(options);
+  }
+};
+
+Outcome restore_backup(RestoreArguments arguments, Printer& out) {
+  if (arguments.missing) return run_backup_operation(arguments.host, "repair", arguments.with_source(), out);
+  arguments.request.repo = as_expression(arguments.request.repo);
+  return run_if_confirmed("restore", arguments, out);
+}
+
+struct ResumeArguments : BackupArguments {
+  void declare(Options& options) {
+    BackupArguments::declare(options);
+    declare_take_over(options);
+    options.add("--force", request.force, "Resume although the restore is unfinished");
+    declare_confirmation(options);
+  }
+};
+
+Outcome resume_cluster(const BackupArguments& arguments, Printer& out) {
+  return run_if_confirmed("resume", arguments, out);
+}
+
+struct DrillArguments : BackupArguments {
+  std::string config_file = kNodeFile, directory = "/var/tmp";
+
+  void declare(Options& options) {
+    options.output();
+    declare_source(options);
+    options.add("-c,--config", config_file, arg::kFile, "Read backup.to from this file").shows_default();
+    options
+        .add("--work-dir", directory, arg::kDirectory, "Store the temporary node's data, one copy of every blob, here")
+        .shows_default();
+  }
+};
+
+Outcome drill_backup(DrillArguments arguments, Printer& out) {
+  arguments.request.record = true;
+  return run_drill(arguments.config_file, arguments.directory, arguments.with_source(), out);
+}
+
+Outcome cancel_backup(const BackupArguments& arguments, Printer& out) {
+  return run_backup_operation(arguments.host, "cancel", arguments.request, out);
 }
 
 }  // namespace
 
-int run_backup_operation(const std::string& host, const std::string& operation, const backup::Request& request,
-                         Output output) {
-  const auto problems = follow_operation(host, operation, request, output);
+Outcome run_backup_operation(const std::string& host, const std::string& operation, const backup::Request& request,
+                             Printer& out) {
+  const auto problems = follow_operation(host, operation, request, out);
   if (!problems) return refused(problems.error());
-  for (const std::string& problem : *problems) fmt::print(stderr, "kraken: {}\n", printable(problem));
   if (problems->empty()) return kExitOk;
-  return operation == "restore" ? kExitPartial : kExitDamaged;
+  return Outcome(operation == "restore" ? kExitPartial : kExitDamaged).except_on(*problems, "");
 }
 
-void add_backup(CLI::App& app, Invocation& invocation) {
-  CLI::App* parent = add_command(app, "backup", "Create, check and restore backups", kClusterGroup);
-  parent->require_subcommand(1);
-  const auto arguments = std::make_shared<BackupArguments>();
-  backup::Request& request = arguments->request;
-  const auto add = [&](const std::string& name, const std::string& help, const std::vector<std::string>& examples) {
-    CLI::App* command = add_command(*parent, name, help);
-    if (name != "drill") add_host_option(*command, arguments->host);
-    add_output_option(*command, invocation);
-    std::string footer = "Examples:";
-    for (const std::string& example : examples) footer += "\n  kraken backup " + name + example;
-    command->footer(footer);
-    command->callback([&invocation, arguments, name] {
-      invocation.run = [&invocation, arguments, name] { return run_backup(name, *arguments, invocation.output); };
-    });
-    return command;
-  };
-  CLI::App* create = add("create", "Back up the running cluster, copying only new blobs", {"", " --to /mnt/backup"});
-  CLI::App* ls = add("ls", "List backups, newest first", {""})->alias("list");
-  CLI::App* verify = add("verify", "Check a backup's files against their checksums", {"", " --sample 5%"});
-  CLI::App* prune =
-      add("prune", "Delete old backups and the blobs that only they need", {" --keep-last 3 --keep-days 7"});
-  CLI::App* restore = add("restore", "Restore everything into an empty cluster, or missing images into a live one",
-                          {"", " /mnt/backup --repo 'team-a/.*' --as recovered"});
-  CLI::App* resume =
-      add("resume", "Compare a restored cluster with its backends and remotes, and end its pause", {" --dry-run"});
-  CLI::App* drill = add("drill", "Restore a backup into a temporary node on this host, and pull every image",
-                        {" --work-dir /mnt/scratch"});
-  add("cancel", "Stop the running backup operation", {""});
-
-  create->add_option("--to", request.location, "Write to this directory on the node instead of backup.to")
-      ->type_name("DIR");
-  create->add_flag("--with-cached", request.with_cached, "Include images cached from upstream registries");
-  create->add_flag("--without-backends", request.without_backends,
-                   "Leave out images and layers that came with a backend and were never pulled");
-  for (CLI::App* command : {restore, resume})
-    command->add_flag("--take-over", request.take_over,
-                      "Confirm that the backed-up cluster is gone, so that this one may write to its backends, "
-                      "remotes, webhooks and backups");
-  verify->add_flag("--record", request.record, "Record the result although the location belongs to another cluster");
-  create->add_flag("--take-over", request.take_over,
-                   "Use the location as it is: take it over from a cluster that no longer exists, or accept that "
-                   "earlier backups are missing");
-  for (CLI::App* command : {ls, verify, prune, restore, drill})
-    command->add_option("--from", request.location, "Use this directory on the node instead of backup.to")
-        ->type_name("DIR");
-  for (CLI::App* command : {verify, restore, drill})
-    command->add_option(
-        "backup", arguments->source,
-        "ID or path of a backup, or of the directory that holds it. Defaults to the newest complete one");
-  verify->add_option("--sample", arguments->sample,
-                     "Hash only this percentage of the blobs, and check the size of the rest");
-  prune->add_option("--keep-last", request.keep_last,
-                    "Keep this many backups, whatever their age. Defaults to backup.keep_last");
-  prune->add_option("--keep-days", request.keep_days,
-                    "Keep all backups younger than this. Defaults to backup.keep_days");
-  add_restore_options(*restore, *arguments);
-  resume->add_flag("--force", request.force, "Resume although the restore is unfinished");
-  drill->add_option("-c,--config", arguments->config, "Read backup.to from this file")->capture_default_str();
-  drill->add_option("--work-dir", arguments->directory, "Store the temporary node's data, one copy of every blob, here")
-      ->capture_default_str();
-  for (CLI::App* command : {create, prune, restore, resume})
-    command->add_flag("--dry-run", request.dry_run, "Show what would be done without doing it");
-  for (CLI::App* command : {prune, restore, resume})
-    command->add_flag("--yes", arguments->yes, "Skip the confirmation prompt");
+Commands backup_commands() {
+  return {command_group("backup", "Create, check and restore backups"),
+          command<create_backup, CreateBackupArguments>(
+              "backup create", "Back up the running cluster, copying only new blobs",
+              "Examples:\n  kraken backup create\n  kraken backup create --to /mnt/backup"),
+          command<list_backups, ListBackupsArguments>("backup ls", "List backups, newest first",
+                                                      "Examples:\n  kraken backup ls"),
+          command<verify_backup, VerifyBackupArguments>(
+              "backup verify", "Check a backup's files against their checksums",
+              "Examples:\n  kraken backup verify\n  kraken backup verify --sample 5%"),
+          command<prune_backups, PruneBackupsArguments>("backup prune",
+                                                        "Delete old backups and the blobs that only they need",
+                                                        "Examples:\n  kraken backup prune --keep-last 3 --keep-days 7"),
+          command<restore_backup, RestoreArguments>(
+              "backup restore", "Restore everything into an empty cluster, or missing images into a live one",
+              "Examples:\n  kraken backup restore\n"
+              "  kraken backup restore /mnt/backup --repo 'team-a/.*' --as recovered"),
+          command<resume_cluster, ResumeArguments>(
+              "backup resume", "Compare a restored cluster with its backends and remotes, and end its pause",
+              "Examples:\n  kraken backup resume --dry-run"),
+          command<drill_backup, DrillArguments>(
+              "backup drill", "Restore a backup into a temporary node on this host, and pull every image",
+              "Examples:\n  kraken backup drill --work-dir /mnt/scratch"),
+          command<cancel_backup, BackupArguments>("backup cancel", "Stop the running backup operation",
+                                                  "Examples:\n  kraken backup cancel")};
 }
 
 }  // namespace kraken::tools

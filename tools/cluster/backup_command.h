@@ -1,19 +1,17 @@
 #pragma once
-// What `kraken backup`, its drill and `kraken repair images` share. Threads: main's alone.
+// What `kraken backup`, its drill and `kraken repair images` share. Threads: one at a time.
 
 #include "src/api/messages/backup_request.h"
-#include "tools/command.h"
+#include "tools/printer.h"
 
 namespace kraken::tools {
 
-void add_backup(CLI::App& app, Invocation& invocation);
-
-/// Has a node run the operation, prints its events and result, and returns the exit code.
-int run_backup_operation(const std::string& host, const std::string& operation, const backup::Request& request,
-                         Output output);
+/// Has a node run the operation, and emits its events and its result.
+Outcome run_backup_operation(const std::string& host, const std::string& operation, const backup::Request& request,
+                             Printer& out);
 
 /// Starts a private node below `directory`, with the backup settings of `config_file`, and has it run a drill.
-int run_drill(const std::string& config_file, const std::string& directory, const backup::Request& request,
-              Output output);
+Outcome run_drill(const std::string& config_file, const std::string& directory, const backup::Request& request,
+                  Printer& out);
 
 }  // namespace kraken::tools

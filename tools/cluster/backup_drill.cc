@@ -18,8 +18,6 @@
 namespace kraken::tools {
 namespace {
 
-constexpr int kExitInterrupted = 130;
-
 Result<> choose_free_ports(config::NodeConfig& node) {
   node.proxy.balanced_port = node.tracker.balanced_port = 0;
   std::vector<UniqueFd> sockets;  // held together, so that the ports differ
@@ -52,8 +50,8 @@ Result<> make_private(const std::string& pki, config::NodeConfig& node) {
   return {};
 }
 
-Result<int> drill_in(const std::string& directory, config::NodeConfig settings, const backup::Request& request,
-                     Output output) {
+Result<Outcome> drill_in(const std::string& directory, config::NodeConfig settings, const backup::Request& request,
+                         Printer& out) {
   settings.hashstate = {{.host = settings.node.host, .label = backup::kDrillLabel}};
   settings.raft.shards = 4;
   settings.metadata.path = directory + "/metadata";
@@ -69,35 +67,36 @@ Result<int> drill_in(const std::string& directory, config::NodeConfig settings, 
     if (waited == 1200) return fail(Code::kUnavailable, "the temporary node is not ready: {}", node->not_ready());
     std::this_thread::sleep_for(std::chrono::milliseconds(50));
   }
-  auto running = std::async(std::launch::async, run_backup_operation,
-                            fmt::format("{}:{}", settings.node.host, settings.admin.port), "drill", request, output);
+  auto running =
+      std::async(std::launch::async, run_backup_operation,
+                 fmt::format("{}:{}", settings.node.host, settings.admin.port), "drill", request, std::ref(out));
   while (running.wait_for(std::chrono::milliseconds(100)) != std::future_status::ready) {
     if (!stops_within(std::chrono::seconds(0))) continue;
     node->stop();
-    return kExitInterrupted;
+    return Outcome(kExitInterrupted);
   }
   return running.get();
 }
 
 }  // namespace
 
-int run_drill(const std::string& config_file, const std::string& directory, const backup::Request& request,
-              Output output) {
+Outcome run_drill(const std::string& config_file, const std::string& directory, const backup::Request& request,
+                  Printer& out) {
   block_stop_signals();  // so that an interrupted drill removes its data
   config::NodeConfig settings;
   if (request.location.empty()) {
     const auto loaded = config::load_node(service_options(config_file));
-    if (!loaded) return report(loaded.error()), kExitConfig;
+    if (!loaded) return bad_configuration(loaded.error());
     settings.backup.to = loaded->config.backup.to;
     settings.backup.timeout = loaded->config.backup.timeout;
   }
   std::string temporary = directory + "/kraken-drill-XXXXXX";
   if (::mkdtemp(temporary.data()) == nullptr)
-    return report(fail_errno(errno, "create a directory in " + directory).error());
+    return failure(fail_errno(errno, "create a directory in " + directory).error());
   log::configure(log::Level::kError, log::Format::kConsole, "drill");
-  const auto code = drill_in(temporary, std::move(settings), request, output);
+  const auto outcome = drill_in(temporary, std::move(settings), request, out);
   std::filesystem::remove_all(temporary);
-  return code ? *code : report(code.error(), "drill");
+  return outcome ? *outcome : failure(outcome.error(), "drill");
 }
 
 }  // namespace kraken::tools

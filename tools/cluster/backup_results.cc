@@ -1,8 +1,9 @@
 #include "tools/cluster/backup_results.h"
 
 #include "src/api/messages/backup.h"
+#include "src/base/human.h"
 #include "src/base/printable.h"
-#include "tools/command.h"
+#include "tools/text.h"
 
 namespace kraken::tools {
 namespace backup_results {
@@ -22,8 +23,7 @@ std::string size(Number bytes) { return bytes ? human_bytes(static_cast<double>(
 std::string took(const backup::Overview& one) { return one.took_seconds ? human_duration(*one.took_seconds) : "-"; }
 
 std::string text(const backup::ListResult& result, bool /*is_plan*/) {
-  std::vector<std::vector<std::string>> rows{
-      {"ID", "STATE", "REPOS", "TAGS", "BLOBS", "NEW", "BYTES", "TOOK", "VERIFIED", "DRILL"}};
+  Rows rows{{"ID", "STATE", "REPOS", "TAGS", "BLOBS", "NEW", "BYTES", "TOOK", "VERIFIED", "DRILL"}};
   std::string notes;
   for (const backup::ListedBackup& one : result.backups) {
     rows.push_back({printable(one.id), one.state, number(one.repositories), number(one.tags), number(one.blobs),

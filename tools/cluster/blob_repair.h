@@ -1,7 +1,8 @@
 #pragma once
-// The half of `kraken repair` that is about blobs; repair_command.cc has the subcommand and the half about metadata.
+// The parts of `kraken repair` that concern blobs. repair_command.cc has the command, and what concerns metadata.
+// Threads: main.
 
-#include <cstdint>
+#include <chrono>
 #include <string>
 #include <vector>
 
@@ -9,22 +10,15 @@
 
 namespace kraken::tools {
 
-struct BlobRepairWords {
-  std::string origin;
-  std::string host;
-  std::uint32_t patience_s = 60;
-  bool dry_run = false;
-  bool no_hash = false;
-  bool apply = false;
-  std::string config;
-  std::vector<std::string> data;  // LABEL=METADATA,BLOBS
+struct BlobRepairArguments {
+  std::string origin, host, file;
+  std::vector<std::string> data;  // Each is LABEL=METADATA,BLOBS, or for other actions a directory.
+  std::chrono::seconds patience{60};
+  bool dry_run = false, no_hash = false, apply = false;
 };
 
-/// --origin, --host, --patience, --apply; the other words are shared.
-void add_blob_repair_options(CLI::App& repair, BlobRepairWords& words);
-int repair_online(const BlobRepairWords& words);
-int repair_offline(const BlobRepairWords& words, Output output);
-/// --backend: backend_repair_command.cc.
-int repair_backends(const std::string& host, bool dry_run, Output output);
+Outcome repair_online(const BlobRepairArguments& arguments, Printer& out);
+Outcome repair_offline(const BlobRepairArguments& arguments, Printer& out);
+Outcome repair_backends(const BlobRepairArguments& arguments);
 
 }  // namespace kraken::tools

@@ -1,11 +1,11 @@
 // kraken repair --offline: the blobs of stopped nodes.
 
 #include <map>
-#include <nlohmann/json.hpp>
 
 #include "config/load.h"
+#include "config/ring.h"
+#include "src/base/json_fields.h"
 #include "src/node/offline/repair.h"
-#include "src/node/placement.h"
 #include "tools/cluster/blob_repair.h"
 #include "tools/host_config.h"
 
@@ -14,42 +14,50 @@ namespace {
 
 using offline_repair::Finding;
 
+struct FindingRow {
+  std::string content{}, origin{}, what{};
+  std::uint64_t bytes = 0;
+  std::string from{};
+  std::optional<std::string> repaired{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(content, origin, what, bytes, from) KR_SPARSE(repaired) }
+};
+
+struct OfflineResult {
+  std::uint64_t records = 0, files = 0, shards = 0, shards_read = 0, without_copy = 0;
+  std::vector<std::string> lost{};
+  std::vector<FindingRow> findings{};
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(records, files, shards, shards_read, without_copy, lost, findings)
+  }
+};
+
+/// The text has a line for each finding as it comes, and the JSON has them all at the end.
 class OfflineOutput final : public offline_repair::Listener {
  public:
-  explicit OfflineOutput(Output output) : is_json_(output == Output::kJson) {}
+  explicit OfflineOutput(Printer& out) : out_(out) {}
 
   void found(const Finding& one) override {
     ++counts_[one.kind];
-    const std::string outcome = !one.repair ? "" : *one.repair ? "OK" : one.repair->error().detail;
-    if (is_json_) {
-      findings_.push_back({{"content", one.digest.hex()},
-                           {"origin", one.label},
-                           {"what", name(one.kind)},
-                           {"bytes", one.bytes},
-                           {"from", one.from}});
-      if (one.repair) findings_.back()["repaired"] = outcome;
-      return;
-    }
-    const std::string copy = fmt::format("origin: {}, content: {}", one.label, one.digest.hex());
-    fmt::print("{}, {}{}\n", copy, name(one.kind), one.from.empty() ? "" : ", from " + one.from);
-    if (one.repair) fmt::print("{}, repaired: {}\n", copy, outcome);
+    FindingRow row{one.digest.hex(), one.label, std::string(name(one.kind)), one.bytes, one.from};
+    if (one.repair) row.repaired = *one.repair ? "OK" : one.repair->error().detail;
+    const std::string copy = fmt::format("origin: {}, content: {}", row.origin, row.content);
+    std::string text = fmt::format("{}, {}{}\n", copy, row.what, row.from.empty() ? "" : ", from " + row.from);
+    if (row.repaired) append_to(text, "{}, repaired: {}\n", copy, *row.repaired);
+    out_.emit(only_as_text(text));
     flush_output();
+    if (out_.format() == Output::kJson) findings_.push_back(std::move(row));  // There may be millions.
   }
 
   void lost(const Digest& digest) override {
-    if (is_json_) return lost_.push_back(digest.hex());
-    fmt::print("content: {}, lost\n", digest.hex());
+    out_.emit(only_as_text(fmt::format("content: {}, lost\n", digest.hex())));
+    lost_.push_back(digest.hex());
   }
 
   void warn(const std::string& text) override { fmt::print(stderr, "kraken: warning: {}\n", text); }
 
   void summarize(const offline_repair::Report& all, bool was_applied) {
-    if (is_json_) {
-      const nlohmann::ordered_json out{
-          {"records", all.records},   {"files", all.files}, {"shards", all.shards}, {"shards_read", all.shards_read},
-          {"without_copy", all.lost}, {"lost", lost_},      {"findings", findings_}};
-      fmt::print("{}\n", out.dump(2, ' ', false, nlohmann::json::error_handler_t::replace));
-    }
+    out_.emit(
+        value_of(OfflineResult{all.records, all.files, all.shards, all.shards_read, all.lost, lost_, findings_}, ""));
     flush_output();
     std::string text;
     for (const auto& [kind, count] : counts_) text += fmt::format(", {} {}", count, name(kind));
@@ -69,9 +77,9 @@ class OfflineOutput final : public offline_repair::Listener {
   }
 
  private:
-  const bool is_json_;
+  Printer& out_;
   std::map<Finding::Kind, std::size_t> counts_;
-  std::vector<nlohmann::ordered_json> findings_;
+  std::vector<FindingRow> findings_;
   std::vector<std::string> lost_;
 };
 
@@ -92,21 +100,21 @@ Result<std::vector<offline_repair::StoppedNode>> stopped_nodes(std::vector<std::
 
 }  // namespace
 
-int repair_offline(const BlobRepairWords& words, Output output) {
-  if (words.config.empty())
-    return report(Error{Code::kInvalidArgument, "--offline needs --config to read the hashstate"}, "repair"),
-           kExitUsage;
-  const auto loaded = config::load_node(service_options(words.config));
-  if (!loaded) return report(loaded.error()), kExitConfig;
-  const auto ring = node::ring_of(loaded->config);
-  if (!ring) return report(ring.error()), kExitConfig;
-  const auto nodes = stopped_nodes(words.data, loaded->config);
-  if (!nodes) return report(nodes.error()), kExitUsage;
-  const offline_repair::Options options{loaded->config.hashring.max_replica, words.apply && !words.dry_run,
-                                        !words.no_hash};
-  OfflineOutput printer(output);
+Outcome repair_offline(const BlobRepairArguments& arguments, Printer& out) {
+  if (arguments.file.empty())
+    return failure(Error{Code::kInvalidArgument, "--offline needs --config to read the hashstate"}, "repair")
+        .exits_with(kExitUsage);
+  const auto loaded = config::load_node(service_options(arguments.file));
+  if (!loaded) return bad_configuration(loaded.error());
+  const auto ring = config::ring_of(loaded->config);
+  if (!ring) return bad_configuration(ring.error());
+  const auto nodes = stopped_nodes(arguments.data, loaded->config);
+  if (!nodes) return failure(nodes.error()).exits_with(kExitUsage);
+  const offline_repair::Options options{loaded->config.hashring.max_replica, arguments.apply && !arguments.dry_run,
+                                        !arguments.no_hash};
+  OfflineOutput printer(out);
   const auto result = offline_repair::run(*nodes, *ring, options, printer);
-  if (!result) return report(result.error());
+  if (!result) return failure(result.error());
   printer.summarize(*result, options.apply);
   return result->is_whole() ? kExitOk : kExitDamaged;
 }

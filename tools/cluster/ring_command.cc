@@ -1,9 +1,7 @@
-#include <cstdio>
-
-#include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
+// kraken ring explain: the nodes that own a digest.
 
 #include "config/load.h"
+#include "src/base/json_fields.h"
 #include "src/core/digest.h"
 #include "src/core/ring/hrw.h"
 #include "src/core/ring/ring.h"
@@ -14,13 +12,27 @@
 namespace kraken::tools {
 namespace {
 
-struct Words {
+struct RingArguments {
   std::string file;
   std::string host;
   std::string digest;
+
+  void declare(Options& options) {
+    options.add("digest", digest, arg::kText, "Blob digest, as sha256:HEX").required();
+    options.add("-c,--config", file, arg::kFile, "Read the hashstate from this file instead of a running node");
+    options.host(host).excludes("--config");
+    options.output();
+  }
 };
 
-struct Explained {
+struct DigestOwners {
+  std::string digest{};
+  std::size_t max_replica = 0;
+  std::vector<std::string> owners{}, order{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(digest, max_replica, owners, order) }
+};
+
+struct DescribedRing {
   ring::Ring ring;
   std::string hash;
   std::size_t max_replica = 0;
@@ -32,72 +44,62 @@ ring::Hash hash_of(const std::string& name) {
 }
 
 /// The hashstate of a file, which may not be adopted yet.
-Result<Explained> from_file(const std::string& file) {
+Result<DescribedRing> from_file(const std::string& file) {
   config::LoadOptions options = service_options(file);
   KR_TRY(const auto loaded, config::load_node(options));
   KR_TRY(const auto members, config::members(loaded.config));
   std::vector<ring::Member> nodes;
   for (const auto& member : members) nodes.push_back({member.host, member.label, static_cast<double>(member.weight)});
-  Explained out{.ring = {}, .hash = loaded.config.hashring.hash, .max_replica = loaded.config.hashring.max_replica};
+  DescribedRing out{.ring = {}, .hash = loaded.config.hashring.hash, .max_replica = loaded.config.hashring.max_replica};
   KR_TRY(out.ring, ring::Ring::make(std::move(nodes), hash_of(out.hash)));
   return out;
 }
 
 /// The ring that the cluster has.
-Result<Explained> from_node(const std::string& host) {
+Result<DescribedRing> from_node(const std::string& host) {
   const AdminSession cluster(host);
-  KR_TRY(const auto status, cluster.node_status());
+  KR_TRY(const auto status, cluster.call(api::kStatus.node()));
   const Target& node = cluster.node;
   std::vector<ring::Member> nodes;
   for (const admin::RingMember& one : status.ring.nodes) {
     if (one.is_active()) nodes.push_back({one.host, one.label, one.weight});
   }
-  if (nodes.empty()) return fail(Code::kUnavailable, "the node at {}:{} has no ring yet: its cluster has not formed", node.host, node.port);
-  Explained out{.ring = {}, .hash = status.hashring.hash, .max_replica = status.hashring.max_replica};
+  if (nodes.empty())
+    return fail(Code::kUnavailable, "the node at {}:{} has no ring yet: its cluster has not formed", node.host,
+                node.port);
+  DescribedRing out{.ring = {}, .hash = status.hashring.hash, .max_replica = status.hashring.max_replica};
   KR_TRY(out.ring, ring::Ring::make(std::move(nodes), hash_of(out.hash)));
   return out;
 }
 
-int explain(const Words& words, Output output) {
-  const auto known = words.file.empty() ? from_node(words.host) : from_file(words.file);
-  if (!known) {
-    const int code = report(known.error());
-    return words.file.empty() ? code : int{kExitConfig};
-  }
+Outcome explain_placement(const RingArguments& arguments) {
+  const auto known = arguments.file.empty() ? from_node(arguments.host) : from_file(arguments.file);
+  if (!known) return arguments.file.empty() ? failure(known.error()) : bad_configuration(known.error());
   const ring::Ring* ring = &known->ring;
-  auto digest = Digest::parse(words.digest.starts_with("sha256:") ? words.digest : "sha256:" + words.digest);
-  if (!digest) return report(digest.error()), kExitUsage;
+  auto digest =
+      Digest::parse(arguments.digest.starts_with("sha256:") ? arguments.digest : "sha256:" + arguments.digest);
+  if (!digest) return failure(digest.error()).exits_with(kExitUsage);
   const std::size_t replicas = known->max_replica;
   const auto owners = ring->owners(*digest, replicas);
   const auto order = ring->order(digest->shard_id());
-  if (output == Output::kJson) {
-    nlohmann::ordered_json json{{"digest", digest->str()}, {"max_replica", replicas}, {"owners", owners}, {"order", order}};
-    fmt::print("{}\n", json.dump(2));
-    return kExitOk;
-  }
-  std::vector<std::vector<std::string>> rows{{"RANK", "LABEL", "HOST", "WEIGHT", "OWNER"}};
+  Rows rows{{"RANK", "LABEL", "HOST", "WEIGHT", "OWNER"}};
   for (std::size_t i = 0; i < order.size(); ++i) {
     const ring::Member* member = ring->find(order[i]);
-    rows.push_back({fmt::format("{}", i + 1), order[i], member->host, fmt::format("{:.0f}", member->weight), i < owners.size() ? "yes" : "fallback"});
+    rows.push_back({fmt::format("{}", i + 1), order[i], member->host, fmt::format("{:.0f}", member->weight),
+                    i < owners.size() ? "yes" : "fallback"});
   }
-  fmt::print("{}\nring key {}, {}, max_replica {}\n\n{}", digest->str(), digest->hex().substr(0, 4), known->hash, replicas,
-             format_table(rows));
-  return kExitOk;
+  const std::string text = fmt::format("{}\nring key {}, {}, max_replica {}\n\n{}", digest->str(),
+                                       digest->hex().substr(0, 4), known->hash, replicas, format_table(rows));
+  return value_of(DigestOwners{digest->str(), replicas, owners, order}, text);
 }
 
 }  // namespace
 
-void add_ring(CLI::App& app, Invocation& invocation) {
-  CLI::App* ring = add_command(app, "ring", "Inspect blob placement on the hash ring", kClusterGroup);
-  ring->require_subcommand(1);
-  auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(*ring, "explain", "Show the owner and fallback nodes of a digest");
-  command->add_option("digest", words->digest, "Blob digest, as sha256:HEX")->required();
-  auto* file = command->add_option("-c,--config", words->file, "Read the hashstate from this file instead of a running node");
-  add_host_option(*command, words->host)->excludes(file);
-  command->footer("Examples:\n  kraken ring explain sha256:e3b0c442...\n  kraken ring explain sha256:e3b0c442... --config node.yaml");
-  add_output_option(*command, invocation);
-  command->callback([&invocation, words] { invocation.run = [&invocation, words] { return explain(*words, invocation.output); }; });
+Commands ring_commands() {
+  return {command_group("ring", "Inspect blob placement on the hash ring"),
+          command<explain_placement, RingArguments>("ring explain", "Show the owner and fallback nodes of a digest",
+                                                    "Examples:\n  kraken ring explain sha256:e3b0c442...\n"
+                                                    "  kraken ring explain sha256:e3b0c442... --config node.yaml")};
 }
 
 }  // namespace kraken::tools

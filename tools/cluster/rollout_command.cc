@@ -1,43 +1,43 @@
 // kraken rollout: where an upgrade of the nodes stands, and its last step, after which none of them can go back.
 
-#include <CLI/CLI.hpp>
-#include <cstdio>
-
 #include "consensus/group/system_state.h"
-#include "tools/admin_session.h"
 #include "tools/cluster/rollout.h"
 #include "tools/command.h"
+#include "tools/status_session.h"
 
 namespace kraken::tools {
 namespace {
 
-struct Words {
+struct RolloutArguments {
   std::string host;
   std::string what = "status";
+
+  void declare(Options& options) {
+    options
+        .add("what", what, arg::choice("TEXT", "status,finish"),
+             "Action: `status` shows the cluster version and the nodes to upgrade; `finish` activates the new version")
+        .shows_default();
+    options.host(host, "Connect to this upgraded node (HOST[:ADMIN_PORT])");
+    options.output();
+  }
 };
 
-int show(AdminSession& cluster) {
+Outcome show_rollout(StatusSession& cluster) {
   const auto status = cluster.status();
-  if (!status) return report(status.error(), "rollout");
-  if (cluster.output == Output::kJson) {
-    fmt::print("{}\n", status->rollout ? message_text(*status->rollout, 2) : "{}");
-  } else {
-    fmt::print("{}", rollout_text(status->rollout));
-  }
-  return kExitOk;
+  if (!status) return failure(status.error(), "rollout");
+  return Value{rollout_text(status->rollout), status->rollout ? message_text(*status->rollout, 2) : "{}"};
 }
 
-int finish(const AdminSession& cluster) {
+Outcome finish_rollout(const AdminSession& cluster) {
   const auto done = cluster.call(api::kRing.finish_rollout());
-  if (!done) return report(done.error(), "rollout");
-  fmt::print("{}", *done);
-  return kExitOk;
+  if (!done) return failure(done.error(), "rollout");
+  return Value{*done};
 }
 
-int run(const Words& words, Output output) {
-  AdminSession cluster(words.host, output);
+Outcome run_rollout(const RolloutArguments& arguments) {
+  StatusSession cluster(arguments.host);
   if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
-  return words.what == "finish" ? finish(cluster) : show(cluster);
+  return arguments.what == "finish" ? finish_rollout(cluster) : show_rollout(cluster);
 }
 
 }  // namespace
@@ -59,30 +59,13 @@ std::string rollout_text(const std::optional<admin::RolloutStatus>& rollout) {
   return text;
 }
 
-void add_rollout(CLI::App& app, Invocation& invocation) {
-  auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(app, "rollout", "Show or finish a rolling upgrade", kClusterGroup);
-  command
-      ->add_option(
-          "what", words->what,
-          "Action: `status` shows the cluster version and the nodes to upgrade; `finish` activates the new version")
-      ->check(CLI::IsMember({"status", "finish"}))
-      ->capture_default_str();
-  add_host_option(*command, words->host, "Connect to this upgraded node (HOST[:ADMIN_PORT])");
-  add_output_option(*command, invocation);
-  command->footer(
-      "Examples:\n"
-      "  kraken rollout status --host 10.0.0.1\n"
+Commands rollout_commands() {
+  return {command<run_rollout, RolloutArguments>(
+      "rollout", "Show or finish a rolling upgrade",
+      "Examples:\n  kraken rollout status --host 10.0.0.1\n"
       "  kraken rollout finish --host 10.0.0.1\n\n"
       "Nodes can be rolled back until `finish`; after it, the previous release is rejected.\n"
-      "See docs/operations/upgrade.md.");
-  command->require_subcommand(0, 1);
-  add_rollout_next(*command, invocation);
-  add_rollout_check(*command, invocation);
-  command->callback([&invocation, words, command] {
-    if (command->get_subcommands().empty())
-      invocation.run = [&invocation, words] { return run(*words, invocation.output); };
-  });
+      "See docs/operations/upgrade.md.")};
 }
 
 }  // namespace kraken::tools

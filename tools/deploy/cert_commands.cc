@@ -1,6 +1,5 @@
 // kraken cert init | ensure: credentials for containers, which have no shell to script `cert ca` and `cert issue`.
 
-#include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
 #include "src/base/file.h"
@@ -12,16 +11,39 @@
 namespace kraken::tools {
 namespace {
 
-struct PkiArguments {
+struct InitPkiArguments {
   std::string dir = "pki";
   std::string secret;
+
+  void declare(Options& options) {
+    options.add("--kubernetes-secret", secret, arg::text("NAME"),
+                "Also store them in this Secret in the pod's namespace, unless it exists");
+    options.add("--dir", dir, arg::kDirectory, "Use this directory for the cluster's credentials").shows_default();
+  }
+};
+
+struct EnsureArguments {
+  std::string dir = "pki";
   net::CertificateRequest request;
   std::string out;
   bool watch = false;
+
+  void declare(Options& options) {
+    options.add("role", request.role, arg::choice("TEXT", "node,agent,client"), "Certificate type").required();
+    options
+        .add("--label", request.label, arg::text("LABEL"), "Set the identity: a node label, agent name or client name")
+        .required();
+    options.add("--host", request.hosts, arg::kHost, "Add a DNS name or IP address to the certificate (repeatable)")
+        .one_at_a_time();
+    options.add("--out", out, arg::kDirectory, "Keep the files in this directory").required();
+    options.add("--watch", watch, "Repeat every minute until stopped");
+    options.add("--dir", dir, arg::kDirectory, "Use this directory for the cluster's credentials").shows_default();
+    options.refuse_if([this] { return request.role == "node" && request.hosts.empty(); }, "--host is required");
+  }
 };
 
 /// Needs only the permission to create secrets, and never replaces one.
-Result<> create_kubernetes_secret(const std::filesystem::path& pki, const std::string& name) {
+Result<> create_kubernetes_secret(const std::filesystem::path& pki, const std::string& name, Printer& out) {
   constexpr std::uint64_t kBytesMax = 1 << 20;
   nlohmann::json secret{{"apiVersion", "v1"}, {"kind", "Secret"}, {"metadata", {{"name", name}}}};
   secret["stringData"]["join.secret"] = deploy::random_secret();
@@ -32,24 +54,24 @@ Result<> create_kubernetes_secret(const std::filesystem::path& pki, const std::s
   }
   KR_TRY(const Reply reply, call_kubernetes("api/v1", "secrets", secret.dump()));
   if (reply.status != 201 && reply.status != 409) return std::unexpected(error_of(reply, "secret " + name));
-  fmt::print("{} secret {}\n", reply.status == 201 ? "Created the" : "Kept the existing", name);
+  out.print("{} secret {}\n", reply.status == 201 ? "Created the" : "Kept the existing", name);
   return {};
 }
 
-int init_pki(const PkiArguments& arguments) {
+Outcome init_pki(const InitPkiArguments& arguments, Printer& out) {
   auto done = deploy::ensure_pki(arguments.dir);
-  if (done && !arguments.secret.empty()) done = create_kubernetes_secret(arguments.dir, arguments.secret);
-  if (!done) return report(done.error(), "cert init");
-  if (arguments.secret.empty()) fmt::print("The CA and the administrator's credentials are in {}\n", arguments.dir);
+  if (done && !arguments.secret.empty()) done = create_kubernetes_secret(arguments.dir, arguments.secret, out);
+  if (!done) return failure(done.error(), "cert init");
+  if (arguments.secret.empty()) out.print("The CA and the administrator's credentials are in {}\n", arguments.dir);
   return kExitOk;
 }
 
-int keep_certificate(const PkiArguments& arguments) {
+Outcome keep_certificate(const EnsureArguments& arguments, Printer& out) {
   if (arguments.watch) block_stop_signals();
   do {
     const auto issued = deploy::ensure_certificate(arguments.dir, arguments.request, arguments.out);
-    if (!issued) return report(issued.error(), "cert ensure");
-    if (*issued) fmt::print("Issued a certificate for {} in {}\n", arguments.request.label, arguments.out);
+    if (!issued) return failure(issued.error(), "cert ensure");
+    if (*issued) out.print("Issued a certificate for {} in {}\n", arguments.request.label, arguments.out);
     flush_output();
   } while (arguments.watch && !stops_within(std::chrono::minutes(1)));
   return kExitOk;
@@ -57,33 +79,14 @@ int keep_certificate(const PkiArguments& arguments) {
 
 }  // namespace
 
-void add_cert_automation(CLI::App& cert, Invocation& invocation) {
-  auto arguments = std::make_shared<PkiArguments>();
-  CLI::App* init = add_command(cert, "init", "Create the CAs and a first administrator, unless they exist");
-  init->add_option("--kubernetes-secret", arguments->secret,
-                   "Also store them in this Secret in the pod's namespace, unless it exists");
-  init->footer("Example:\n  kraken cert init --dir pki");
-  init->callback([&invocation, arguments] { invocation.run = [arguments] { return init_pki(*arguments); }; });
-
-  CLI::App* ensure =
-      add_command(cert, "ensure", "Issue a certificate if it is missing, lacks a host or expires within 30 days");
-  ensure->add_option("role", arguments->request.role, "Certificate type")
-      ->required()
-      ->check(CLI::IsMember({"node", "agent", "client"}));
-  ensure->add_option("--label", arguments->request.label, "Set the identity: a node label, agent name or client name")
-      ->required();
-  ensure->add_option("--host", arguments->request.hosts, "Add a DNS name or IP address to the certificate (repeatable)")
-      ->allow_extra_args(false);
-  ensure->add_option("--out", arguments->out, "Keep the files in this directory")->type_name("DIR")->required();
-  ensure->add_flag("--watch", arguments->watch, "Repeat every minute until stopped");
-  ensure->footer("Example:\n  kraken cert ensure node --label origin0 --host 10.0.0.1 --out /etc/kraken/tls");
-  ensure->callback([&invocation, arguments] {
-    if (arguments->request.role == "node" && arguments->request.hosts.empty()) throw CLI::RequiredError("--host");
-    invocation.run = [arguments] { return keep_certificate(*arguments); };
-  });
-  for (CLI::App* command : {init, ensure})
-    command->add_option("--dir", arguments->dir, "Use this directory for the cluster's credentials")
-        ->capture_default_str();
+Commands cert_automation_commands() {
+  return {
+      command<init_pki, InitPkiArguments>("cert init", "Create the CAs and a first administrator, unless they exist",
+                                          "Example:\n  kraken cert init --dir pki"),
+      command<keep_certificate, EnsureArguments>(
+          "cert ensure", "Issue a certificate if it is missing, lacks a host or expires within 30 days",
+          "Example:\n"
+          "  kraken cert ensure node --label origin0 --host 10.0.0.1 --out /etc/kraken/tls")};
 }
 
 }  // namespace kraken::tools

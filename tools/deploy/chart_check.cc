@@ -4,11 +4,10 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "tools/admin_session.h"
-#include "tools/command.h"
 #include "tools/deploy/goal.h"
 #include "tools/host_config.h"
 #include "tools/run/kubernetes.h"
+#include "tools/status_session.h"
 
 namespace kraken::tools {
 namespace {
@@ -60,7 +59,7 @@ Result<std::vector<nlohmann::json>> pods_of(const std::string& stateful_set) {
 Result<> check_releases(const ChartArguments& arguments, const std::vector<nlohmann::json>& pods,
                         bool has_stateful_set) {
   if (pods.empty()) return {};
-  const auto status = AdminSession(arguments.host).status().value_or(admin::ClusterStatus());
+  const auto status = StatusSession(arguments.host).status().value_or(admin::ClusterStatus());
   if (std::ranges::all_of(pods, [&](const nlohmann::json& pod) {
         return deploy::is_supported_release(release_of(pod, status, arguments.stateful_set));
       }))
@@ -118,7 +117,7 @@ Result<> check_scale_down(const ChartArguments& arguments, const nlohmann::json&
   if (running == 0 && arguments.replicas > 0) return check_stopped_nodes(arguments);
   if (arguments.replicas >= running) return {};
 
-  KR_TRY(auto status, AdminSession(arguments.host).status());
+  KR_TRY(auto status, StatusSession(arguments.host).status());
   const admin::RingStatus ring = status.newest_ring();
   for (int number = running - 1; number >= arguments.replicas; --number) {
     const std::string pod = fmt::format("{}-{}", arguments.stateful_set, number);
@@ -139,24 +138,24 @@ Result<> check_scale_down(const ChartArguments& arguments, const nlohmann::json&
 
 }  // namespace
 
-int check_chart(const ChartArguments& arguments) {
+Outcome check_chart(const ChartArguments& arguments) {
   const auto warn = [](const auto& loaded) {
     for (const std::string& text : loaded.warnings) fmt::print(stderr, "kraken: warning: {}\n", text);
   };
   const auto agent = config::load_agent(service_options(kAgentFile));
-  if (!agent) return report(agent.error(), "agent.config"), kExitConfig;
+  if (!agent) return bad_configuration(agent.error(), "agent.config");
   warn(*agent);
   if (arguments.replicas > 0) {
     const auto node = config::load_node(service_options(kNodeFile));
-    if (!node) return report(node.error(), "node.config"), kExitConfig;
+    if (!node) return bad_configuration(node.error(), "node.config");
     warn(*node);
   }
   const auto set = get_resource("apis/apps/v1", "statefulsets/" + arguments.stateful_set);
-  if (!set) return report(set.error());
+  if (!set) return failure(set.error());
   if (arguments.replicas > 0)
-    if (const auto rolls = check_pods(arguments, !set->is_null()); !rolls) return report(rolls.error());
+    if (const auto rolls = check_pods(arguments, !set->is_null()); !rolls) return failure(rolls.error());
   const auto safe = check_scale_down(arguments, *set);
-  return safe ? int{kExitOk} : report(safe.error(), "cannot change the number of nodes");
+  return safe ? kExitOk : failure(safe.error(), "cannot change the number of nodes");
 }
 
 }  // namespace kraken::tools

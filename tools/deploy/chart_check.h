@@ -3,6 +3,8 @@
 
 #include <string>
 
+#include "tools/outcome.h"
+
 namespace kraken::tools {
 
 struct ChartArguments {
@@ -12,7 +14,7 @@ struct ChartArguments {
   bool needs_own_workers = false;  // no two nodes may share a worker
 };
 
-/// Reports the first obstacle, and returns the exit code.
-int check_chart(const ChartArguments& arguments);
+/// Fails at the first obstacle.
+Outcome check_chart(const ChartArguments& arguments);
 
 }  // namespace kraken::tools

@@ -3,9 +3,10 @@
 
 #include <cstring>
 #include <map>
-#include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
+
+#include "src/base/message.h"
 
 namespace kraken::tools::deploy {
 
@@ -16,8 +17,8 @@ struct HostGoal {
   std::string started;  // checksum of the package and of the settings that need a restart
   std::vector<int> ports;
   bool has_own_settings = false;  // NODE_CONFIG or AGENT_CONFIG is set
+  void fields(this auto& s, auto each) { KR_REQUIRED(label, host, files, started, ports, has_own_settings) }
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(HostGoal, label, host, files, started, ports, has_own_settings)
 
 struct Goal {
   std::string version;  // of the package
@@ -29,8 +30,10 @@ struct Goal {
   std::vector<HostGoal> agents;
   std::string ssh = "ssh";  // with the site's options, for commands that the operator is told to run
   bool is_open = false;     // ENABLE_AUTH is false
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(version, architecture, package, ca, members, nodes, agents, ssh, is_open)
+  }
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Goal, version, architecture, package, ca, members, nodes, agents, ssh, is_open)
 
 /// Whether it is 0.6.0 or later. Only such nodes can be deployed, or share a cluster with this release.
 inline bool is_supported_release(const std::string& release) { return ::strverscmp(release.c_str(), "0.6") >= 0; }

@@ -3,7 +3,7 @@
 #include "src/base/file.h"
 #include "src/base/rng.h"
 #include "src/net/pki_files.h"
-#include "src/node/access/htpasswd.h"
+#include "src/registry/auth/htpasswd.h"
 
 namespace kraken::tools::deploy {
 namespace {

@@ -6,11 +6,13 @@
 
 #include "config/load.h"
 #include "config/yaml_merge.h"
+#include "src/api/package.h"
 #include "src/base/build_info.h"
 #include "src/base/file.h"
+#include "src/base/json_fields.h"
 #include "src/base/shell_quote.h"
 #include "src/core/artifact/single_file.h"
-#include "src/node/install.h"
+#include "src/net/tls_check.h"
 #include "tools/client/target.h"
 #include "tools/deploy/directories.h"
 #include "tools/deploy/pki.h"
@@ -67,7 +69,7 @@ class Renderer {
     for (const std::string& host : site_.agents) KR_CHECK(add_agent(host));
     KR_CHECK(write_output(out_ / "nginx.conf", nginx_conf()));
     KR_CHECK(write_output(out_ / "site.sh", site_script()));
-    KR_CHECK(write_output(out_ / "goal.json", json(goal_).dump(2) + "\n"));
+    KR_CHECK(write_output(out_ / "goal.json", json(json_fields::encode(goal_)).dump(2) + "\n"));
     return goal_;
   }
 
@@ -120,7 +122,7 @@ class Renderer {
     config::Tls company;
     company.server.cert.path = site_.text("CERT_PATH");
     company.server.key.path = site_.text("KEY_PATH");
-    KR_CHECK(check_tls_files(company, "node"));
+    KR_CHECK(net::check_tls_files(company, "node"));
     KR_CHECK(ensure_pki(pki_));
     KR_TRY(const std::string ca, read_input(pki_ / "ca.crt"));
     goal_.ca = Digest::of(ca).hex();
@@ -169,7 +171,7 @@ class Renderer {
     out["origin"]["port"] = site_.number("ORIGIN_PORT");
     out["build_index"]["port"] = site_.number("BUILD_INDEX_PORT");
     if (const auto replicas = site_.number("MAX_REPLICA"); replicas != 0) out["hashring"]["max_replica"] = replicas;
-    out["protect"].push_back({{"repositories", {node::kPackageRepository}}, {"tags", ".*"}, {"from", {"delete"}}});
+    out["protect"].push_back({{"repositories", {api::kPackageRepository}}, {"tags", ".*"}, {"from", {"delete"}}});
     out["tls"] = tls_settings("/etc/kraken/tls");
     if (const auto proxies = site_.list("TRUSTED_PROXIES"); !proxies.empty()) out["http"]["trusted_proxies"] = proxies;
     out["backup"]["to"] = site_.text("BACKUP_DIR").empty() ? "/var/backups/kraken" : site_.text("BACKUP_DIR");

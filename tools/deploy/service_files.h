@@ -12,7 +12,4 @@ inline constexpr const char* kJoinedFolder = "/var/lib/kraken/agent/tls";
 /// From the process's environment, or else from /etc/default/kraken.
 std::optional<std::string> service_variable(const std::string& name);
 
-/// Fails if the certificates, keys or CAs would prevent a start. `role` is "node" or "agent".
-Result<> check_tls_files(const config::Tls& tls, const std::string& role);
-
 }  // namespace kraken::tools

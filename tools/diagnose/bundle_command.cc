@@ -3,17 +3,17 @@
 #include <fcntl.h>
 #include <fmt/chrono.h>
 
-#include <CLI/CLI.hpp>
 #include <cstdio>
 
-#include "src/base/build_info.h"
-#include "tools/admin_session.h"
+#include "src/api/registry.h"
+#include "tools/command.h"
+#include "tools/command_line.h"
 #include "tools/confirm.h"
-#include "tools/diagnose/commands.h"
 #include "tools/diagnose/doctor_remote.h"
 #include "tools/diagnose/redactor.h"
 #include "tools/file_kind.h"
 #include "tools/host_config.h"
+#include "tools/status_session.h"
 
 namespace kraken::tools {
 namespace {
@@ -26,6 +26,14 @@ struct BundleArguments {
   std::string config;
   std::string out;
   bool yes = false;
+
+  void declare(Options& options) {
+    options.host(host);
+    options.add("-c,--config", config, arg::kFile,
+                "Include this service (default: node.yaml and agent.yaml in /etc/kraken)");
+    options.add("--out", out, arg::kFile, "Create this file (default: kraken-debug-TIME.tar)");
+    options.add("--yes", yes, "Do not ask for confirmation");
+  }
 };
 
 /// In the POSIX ustar format. The container image has no tar program.
@@ -75,7 +83,7 @@ class Bundle {
   }
 
   void add_cluster(const std::string& host) {
-    AdminSession cluster(host);
+    StatusSession cluster(host);
     const auto status = cluster.status();
     if (!status) return add("status.json", std::unexpected(status.error()));
     add("status.json", cluster.status_text());
@@ -85,7 +93,8 @@ class Bundle {
       std::string label = node.label;
       const std::string address = label == status->asked ? cluster.node.host : node.host;
       std::ranges::replace(label, '/', '_');
-      add("metrics/" + label + ".txt", cluster.caller().get(address, cluster.node.port, "/metrics"));
+      add("metrics/" + label + ".txt",
+          cluster.caller().get(address, cluster.node.port, std::string(api::kProbes.metrics.path)));
     }
   }
 
@@ -115,7 +124,7 @@ class Bundle {
   }
 
   std::string listing() const {
-    std::vector<std::vector<std::string>> rows{{"FILE", "SIZE"}};
+    Rows rows{{"FILE", "SIZE"}};
     for (const auto& [name, content] : files_) rows.push_back({name, human_bytes(static_cast<double>(content.size()))});
     return format_table(rows);
   }
@@ -133,12 +142,12 @@ class Bundle {
   Redactor redactor_;
 };
 
-Result<> write_bundle(const BundleArguments& arguments) {
+Result<> write_bundle(const BundleArguments& arguments, Printer& printer) {
   const std::string out = arguments.out.empty()
                               ? fmt::format("kraken-debug-{:%Y%m%dT%H%M%SZ}.tar", fmt::gmtime(std::time(nullptr)))
                               : arguments.out;
   Bundle bundle;
-  bundle.add("version.txt", fmt::format("kraken {} (commit {})\n", build_version(), build_commit()));
+  bundle.add("version.txt", version_line() + "\n");
   bundle.add_cluster(arguments.host);
   for (const std::string& path :
        arguments.config.empty() ? std::vector<std::string>{kNodeFile, kAgentFile} : std::vector{arguments.config}) {
@@ -147,40 +156,28 @@ Result<> write_bundle(const BundleArguments& arguments) {
     report(added.error(), "warning");
     bundle.add(path, fail(Code::kInvalidArgument, "it cannot be loaded; run `kraken config check`"));
   }
-  fmt::print("{}Secrets are removed. Host, user and repository names are not.\n", bundle.listing());
+  printer.print("{}Secrets are removed. Host, user and repository names are not.\n", bundle.listing());
   flush_output();
   if (!arguments.yes && !confirm("Write " + out + "?").value_or(false))
     return fail(Code::kConflict, "nothing was written; confirm at a terminal, or pass --yes");
   KR_TRY(const UniqueFd fd, file::open(out, O_WRONLY | O_CREAT | O_EXCL, 0600));
   KR_CHECK(file::write_at(fd.get(), bundle.archive(), 0));
   KR_CHECK(file::sync(fd.get()));
-  fmt::print("Wrote {}\n", out);
+  printer.print("Wrote {}\n", out);
   return {};
 }
 
+Outcome make_bundle(const BundleArguments& arguments, Printer& out) { return outcome_of(write_bundle(arguments, out)); }
+
 }  // namespace
 
-void add_debug(CLI::App& app, Invocation& invocation) {
-  CLI::App* parent = add_command(app, "debug", "Collect information for a bug report", kMonitorGroup);
-  parent->require_subcommand(1);
-  auto arguments = std::make_shared<BundleArguments>();
-  CLI::App* command =
-      add_command(*parent, "bundle", "Archive status, events, metrics, and this host's configuration and logs");
-  add_host_option(*command, arguments->host);
-  command->add_option("-c,--config", arguments->config,
-                      "Include this service (default: node.yaml and agent.yaml in /etc/kraken)");
-  command->add_option("--out", arguments->out, "Create this file (default: kraken-debug-TIME.tar)")->type_name("FILE");
-  command->add_flag("--yes", arguments->yes, "Do not ask for confirmation");
-  command->footer(
-      "Example:\n  sudo kraken debug bundle\n\nLeaves out keys, passwords, tokens and the paths of URLs. missing.txt "
-      "lists what could not be\n"
-      "collected. Exits with 1 if the file is not confirmed or already exists.");
-  command->callback([&invocation, arguments] {
-    invocation.run = [arguments] {
-      const auto written = write_bundle(*arguments);
-      return written ? int{kExitOk} : report(written.error());
-    };
-  });
+Commands debug_commands() {
+  return {command_group("debug", "Collect information for a bug report"),
+          command<make_bundle, BundleArguments>(
+              "debug bundle", "Archive status, events, metrics, and this host's configuration and logs",
+              "Example:\n  sudo kraken debug bundle\n\n"
+              "Leaves out keys, passwords, tokens and the paths of URLs. missing.txt lists what could not be\n"
+              "collected. Exits with 1 if the file is not confirmed or already exists.")};
 }
 
 }  // namespace kraken::tools

@@ -1,7 +1,5 @@
 // kraken canary: an end-to-end test of a running cluster, reported as TAP.
 
-#include <CLI/CLI.hpp>
-
 #include "src/base/printable.h"
 #include "src/base/rng.h"
 #include "src/core/artifact/single_file.h"
@@ -16,30 +14,38 @@ struct CanaryArguments {
   std::vector<std::string> push;
   std::vector<std::string> pull;
   std::string repository = "kraken/canary";
+
+  void declare(Options& options) {
+    options.add("--push", push, arg::kHost, "Push through each of these nodes or load balancers (HOST[:PORT])")
+        .required();
+    options.add("--pull", pull, arg::kHost,
+                "After each push, pull through each of these agents or nodes (default: the same node)");
+    options.add("--repository", repository, arg::text("REPOSITORY"), "Use this repository").shows_default();
+  }
 };
 
 class Canary {
  public:
-  explicit Canary(CanaryArguments arguments) : arguments_(std::move(arguments)) {}
+  Canary(CanaryArguments arguments, Printer& out) : arguments_(std::move(arguments)), out_(out) {}
 
   /// Each push moves the same tag, so the pulls also show that no endpoint serves its previous value.
-  int run() {
+  ExitCode run() {
     std::vector<std::pair<std::string, std::string>> pushed;
     for (const std::string& node : arguments_.push) {
       random_bytes(std::as_writable_bytes(std::span(layer_)));
       manifest_ = artifact_manifest("application/octet-stream", layer_);
       if (!check("push to " + node, [&] { return push(node); })) continue;
       pushed.emplace_back(node, "manifests/" + Digest::of(manifest_).str());
-      if (arguments_.pull.empty()) check("pull from " + node, [&] { return pull(node, Asked::kPush); });
+      if (arguments_.pull.empty()) check("pull from " + node, [&] { return pull(node, ServerKind::kPush); });
       for (const std::string& source : arguments_.pull)
-        check("pull from " + source, [&] { return pull(source, Asked::kPull); });
+        check("pull from " + source, [&] { return pull(source, ServerKind::kPull); });
     }
     for (const auto& [node, path] : pushed)
       check("delete through " + node, [&]() -> Result<> {
-        KR_CHECK(send(node, Asked::kPush, http::Method::kDelete, path));
+        KR_CHECK(send(node, ServerKind::kPush, http::Method::kDelete, path));
         return {};
       });
-    fmt::print("1..{}\n", checks_);
+    out_.print("1..{}\n", checks_);
     return failed_ ? kExitFailed : kExitOk;
   }
 
@@ -48,14 +54,14 @@ class Canary {
     const MonotonicTime start = system_clock().monotonic();
     const auto result = work();
     const std::chrono::duration<double> took = system_clock().monotonic() - start;
-    fmt::print("{} {} - {} ({})\n", result ? "ok" : "not ok", ++checks_, name,
+    out_.print("{} {} - {} ({})\n", result ? "ok" : "not ok", ++checks_, name,
                result ? human_duration(took.count()) : printable(result.error().detail));
     flush_output();
     failed_ = failed_ || !result;
     return result.has_value();
   }
 
-  Result<std::string> send(const std::string& host, Asked asked, http::Method method, const std::string& path,
+  Result<std::string> send(const std::string& host, ServerKind asked, http::Method method, const std::string& path,
                            std::string body = {}) {
     KR_TRY(const Target target, find_asked(caller_, host, asked));
     const std::string type(path.starts_with("manifests") ? media_type::kOciManifest : "application/octet-stream");
@@ -70,12 +76,13 @@ class Canary {
 
   Result<> push(const std::string& node) {
     for (const std::string& blob : {std::string(kEmptyConfig), layer_})
-      KR_CHECK(send(node, Asked::kPush, http::Method::kPost, "blobs/uploads/?digest=" + Digest::of(blob).str(), blob));
-    KR_CHECK(send(node, Asked::kPush, http::Method::kPut, tag_path_, manifest_));
+      KR_CHECK(
+          send(node, ServerKind::kPush, http::Method::kPost, "blobs/uploads/?digest=" + Digest::of(blob).str(), blob));
+    KR_CHECK(send(node, ServerKind::kPush, http::Method::kPut, tag_path_, manifest_));
     return {};
   }
 
-  Result<> pull(const std::string& source, Asked asked) {
+  Result<> pull(const std::string& source, ServerKind asked) {
     KR_TRY(const std::string manifest, send(source, asked, http::Method::kGet, tag_path_));
     if (manifest != manifest_) return fail(Code::kConflict, "the tag does not point to the latest push");
     KR_TRY(const std::string layer, send(source, asked, http::Method::kGet, "blobs/" + Digest::of(layer_).str()));
@@ -84,6 +91,7 @@ class Canary {
   }
 
   const CanaryArguments arguments_;
+  Printer& out_;
   const std::string tag_path_ = fmt::format("manifests/{:016x}", random_seed());
   Caller caller_{net::Servers::kNamedOrAgents};
   std::string layer_ = std::string(2 << 20, '\0');  // above agent.direct_max, so that it travels peer to peer
@@ -92,20 +100,15 @@ class Canary {
   bool failed_ = false;
 };
 
+Outcome run_canary(const CanaryArguments& arguments, Printer& out) { return Canary(arguments, out).run(); }
+
 }  // namespace
 
-void add_canary(CLI::App& app, Invocation& invocation) {
-  auto arguments = std::make_shared<CanaryArguments>();
-  CLI::App* command = add_command(app, "canary", "Push, pull and delete a random test artifact", kMonitorGroup);
-  command->add_option("--push", arguments->push, "Push through each of these nodes or load balancers (HOST[:PORT])")
-      ->required();
-  command->add_option("--pull", arguments->pull,
-                      "After each push, pull through each of these agents or nodes (default: the same node)");
-  command->add_option("--repository", arguments->repository, "Use this repository")->capture_default_str();
-  command->footer(
-      "Example:\n  kraken canary --push 10.0.0.1:5000 --pull localhost:16000\n\nPrints TAP. Exits with 1 if a check "
-      "fails.");
-  command->callback([&invocation, arguments] { invocation.run = [arguments] { return Canary(*arguments).run(); }; });
+Commands canary_commands() {
+  return {
+      command<run_canary, CanaryArguments>("canary", "Push, pull and delete a random test artifact",
+                                           "Example:\n  kraken canary --push 10.0.0.1:5000 --pull localhost:16000\n\n"
+                                           "Prints TAP. Exits with 1 if a check fails.")};
 }
 
 }  // namespace kraken::tools

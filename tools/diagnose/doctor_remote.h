@@ -2,8 +2,8 @@
 // The doctor's requests, with the CLI's credentials. Threads: the main thread.
 
 #include "config/host.h"
-#include "tools/admin_session.h"
 #include "tools/doctor/doctor.h"
+#include "tools/status_session.h"
 
 namespace kraken::tools {
 
@@ -16,15 +16,15 @@ class DoctorRemote final : public doctor::Remote {
   }
   Result<admin::NodeStatus> node_status(const Target& node, Duration timeout) override {
     caller_.use(node.scheme);  // for the node's metrics
-    return session(node, timeout).node_status();
+    return session(node, timeout).call(api::kStatus.node());
   }
   Result<admin::ClusterStatus> status(const Target& node, Duration timeout) override {
     return session(node, timeout).status();
   }
 
  private:
-  static AdminSession session(const Target& node, Duration timeout) {
-    AdminSession cluster(std::string(client::prefix_of(node.scheme)) + config::host_with_port(node.host, node.port));
+  static StatusSession session(const Target& node, Duration timeout) {
+    StatusSession cluster(std::string(client::prefix_of(node.scheme)) + config::host_with_port(node.host, node.port));
     cluster.timeout = timeout;
     return cluster;
   }

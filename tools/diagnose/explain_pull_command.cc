@@ -1,6 +1,5 @@
 // kraken explain pull: where the time of an image's latest pulls went, agent by agent.
 
-#include <CLI/CLI.hpp>
 #include <set>
 
 #include "http/url.h"
@@ -9,7 +8,7 @@
 #include "src/core/manifest.h"
 #include "src/core/names.h"
 #include "tools/admin_session.h"
-#include "tools/diagnose/commands.h"
+#include "tools/command.h"
 #include "tools/diagnose/problem_output.h"
 #include "tools/image_names.h"
 
@@ -24,6 +23,11 @@ constexpr double kOutlierFactor = 3;
 struct ExplainPullArguments {
   std::string image;
   std::string agent;
+
+  void declare(Options& options) {
+    options.add("image", image, arg::kImage, "REPOSITORY:TAG or REPOSITORY@DIGEST").required();
+    options.add("--agent", agent, arg::text("AGENT"), "Ask only agents whose name starts with this");
+  }
 };
 
 struct ResolvedImage {
@@ -115,7 +119,7 @@ struct PullExplanation {
 };
 
 Result<PullExplanation> explain_pull(AdminSession& cluster, const ExplainPullArguments& arguments) {
-  KR_TRY(const auto node, cluster.node_status());
+  KR_TRY(const auto node, cluster.call(api::kStatus.node()));
   Target registry{cluster.node.host};
   for (const auto& [role, port] : node.roles)
     if (role == "proxy") registry.port = port;
@@ -135,11 +139,12 @@ Result<PullExplanation> explain_pull(AdminSession& cluster, const ExplainPullArg
                          answer.agents,   answer.asked, pulls,      answer.unanswered};
 }
 
-void print_pulls(const PullExplanation& found) {
-  fmt::print("{} resolves {} to {} in {}\nAsked {} of {} agents; {} served the image\n\n", found.resolved_by,
-             with_pod_names(found.image), found.digest, human_duration(found.lookup_seconds), found.agents_asked,
-             found.agents_known, found.pulls.size());
-  std::vector<std::vector<std::string>> rows{{"AGENT", "ENDED", "TOOK", "NETWORK", "SERVED", "FETCHED", "RATE"}};
+std::string pulls_text(const PullExplanation& found) {
+  std::string text;
+  append_to(text, "{} resolves {} to {} in {}\nAsked {} of {} agents; {} served the image\n\n", found.resolved_by,
+            pod_name(found.image), found.digest, human_duration(found.lookup_seconds), found.agents_asked,
+            found.agents_known, found.pulls.size());
+  Rows rows{{"AGENT", "ENDED", "TOOK", "NETWORK", "SERVED", "FETCHED", "RATE"}};
   for (const admin::AgentPull& pull : found.pulls) {
     if (rows.size() > kPullsShown) break;
     rows.push_back({pull.agent, pull.running > 0 ? "running" : human_duration(pull.age_seconds) + " ago",
@@ -147,36 +152,27 @@ void print_pulls(const PullExplanation& found) {
                     human_bytes(static_cast<double>(pull.bytes)), human_bytes(static_cast<double>(pull.fetched_bytes)),
                     fetch_rate(pull) > 0 ? human_bytes(fetch_rate(pull)) + "/s" : "-"});
   }
-  if (rows.size() > 1) fmt::print("{}\n", format_table(rows));
-  fmt::print("{}\n", printable(found.verdict));
+  if (rows.size() > 1) append_to(text, "{}\n", format_table(rows));
+  append_to(text, "{}\n", printable(found.verdict));
+  return text;
 }
 
-int show_pulls(const ExplainPullArguments& arguments, AdminSession& cluster) {
+Outcome show_pulls(const ExplainPullArguments& arguments, AdminSession& cluster) {
   const auto found = explain_pull(cluster, arguments);
-  if (!found) return report(found.error());
-  if (cluster.output == Output::kJson) {
-    fmt::print("{}\n", cluster.document("explain_pull", json_fields::encode(*found)).dump(2));
-  } else {
-    print_pulls(*found);
-  }
-  return report_unanswered(found->unanswered);
+  if (!found) return failure(found.error());
+  return Outcome(cluster.document("explain_pull", *found, pulls_text(*found)))
+      .except_on(found->unanswered, kNoAnswerFrom);
 }
 
 }  // namespace
 
-void add_explain_pull(CLI::App& explain, Invocation& invocation) {
-  auto arguments = std::make_shared<ExplainPullArguments>();
-  CLI::App* command = add_admin_command(explain, invocation, "pull",
-                                        "Show which agents pulled an image slowly, and what they waited for",
-                                        [arguments](AdminSession& cluster) { return show_pulls(*arguments, cluster); });
-  command->add_option("image", arguments->image, "REPOSITORY:TAG or REPOSITORY@DIGEST")
-      ->type_name(kImageName)
-      ->required();
-  command->add_option("--agent", arguments->agent, "Ask only agents whose name starts with this");
-  command->footer(
-      "Example:\n  kraken explain pull team-a/app:v1\n\nEach node asks up to 256 agents, which remember their last "
-      "1,024 blob requests.\n"
-      "The table has the 20 slowest. Exits with 5 for an unknown image, and with 8 if a host did not answer.");
+Commands explain_pull_commands() {
+  return {command_group("explain", "Explain an access decision or a slow pull"),
+          command<show_pulls, ExplainPullArguments>(
+              "explain pull", "Show which agents pulled an image slowly, and what they waited for",
+              "Example:\n  kraken explain pull team-a/app:v1\n\n"
+              "Each node asks up to 256 agents, which remember their last 1,024 blob requests.\n"
+              "The table has the 20 slowest. Exits with 5 for an unknown image, and with 8 if a host did not answer.")};
 }
 
 }  // namespace kraken::tools

@@ -1,13 +1,12 @@
 // kraken heal: the recovery steps that are always safe, and a list of what is left for a person.
 
-#include <CLI/CLI.hpp>
 #include <thread>
 
 #include "src/net/deadline.h"
 #include "src/net/program.h"
-#include "tools/admin_session.h"
-#include "tools/diagnose/commands.h"
+#include "tools/command.h"
 #include "tools/diagnose/problem_output.h"
+#include "tools/status_session.h"
 
 namespace kraken::tools {
 namespace {
@@ -15,8 +14,15 @@ namespace {
 struct HealArguments {
   std::string host;
   unsigned attempts = 3;
-  unsigned wait_seconds = 30;
+  std::chrono::seconds wait{30};
   bool dry_run = false;
+
+  void declare(Options& options) {
+    options.host(host);
+    options.add("--attempts", attempts, "Try to start each systemd unit this many times").range(1, 100).shows_default();
+    options.add("--wait", wait, "Wait up to this many seconds for problems to clear").shows_default();
+    options.add("--dry-run", dry_run, "Show the steps without taking them");
+  }
 };
 
 Result<std::string> systemctl(std::vector<std::string> arguments) {
@@ -31,7 +37,7 @@ Result<std::string> systemctl(std::vector<std::string> arguments) {
 }
 
 /// Starts a unit that should run and does not. An error is for a person to resolve.
-Result<> heal_unit(const std::string& role, const HealArguments& arguments) {
+Result<> heal_unit(const std::string& role, const HealArguments& arguments, Printer& out) {
   const std::string unit = "kraken-" + role;
   const auto property = [&](const char* name) {
     return systemctl({"show", "--value", "--property", name, unit}).value_or("");
@@ -46,7 +52,7 @@ Result<> heal_unit(const std::string& role, const HealArguments& arguments) {
     return fail(Code::kConflict, "{0} is disabled; if it should run: systemctl enable --now {0}", unit);
   }
   if (arguments.dry_run) {
-    fmt::print("Would start {}\n", unit);
+    out.print("Would start {}\n", unit);
     return {};
   }
   for (unsigned attempt = 1;; ++attempt) {
@@ -58,60 +64,47 @@ Result<> heal_unit(const std::string& role, const HealArguments& arguments) {
     std::this_thread::sleep_for(std::chrono::seconds(1));
   }
   if (property("ActiveState") == "active")
-    fmt::print("Started {}\n", unit);  // a unit without a configuration is skipped
+    out.print("Started {}\n", unit);  // a unit without a configuration is skipped
   return {};
 }
 
-int heal(const HealArguments& arguments) {
-  int code = kExitOk;
+Outcome heal(const HealArguments& arguments, Printer& out) {
+  ExitCode code = kExitOk;
   for (const char* role : {"node", "agent"})
-    if (const auto healed = heal_unit(role, arguments); !healed) code = report(healed.error());
+    if (const auto healed = heal_unit(role, arguments, out); !healed) code = out.conclude(failure(healed.error()));
   flush_output();
 
-  AdminSession cluster(arguments.host);
-  const MonotonicTime end =
-      system_clock().monotonic() + std::chrono::seconds(arguments.dry_run ? 0 : arguments.wait_seconds);
+  StatusSession cluster(arguments.host);
+  const MonotonicTime end = system_clock().monotonic() + (arguments.dry_run ? std::chrono::seconds(0) : arguments.wait);
   for (bool is_repairing = false;; std::this_thread::sleep_for(std::chrono::seconds(1))) {
     const auto status = cluster.status();
     const bool is_last = system_clock().monotonic() >= end;
-    if (!status && (is_last || status.error().code == Code::kDenied)) return report(status.error());
+    if (!status && (is_last || status.error().code == Code::kDenied)) return failure(status.error());
     if (!status) continue;
     const bool has_quorum = status->summary.without_leader.empty();
     if (has_quorum && !std::exchange(is_repairing, true)) {
       if (!arguments.dry_run)
         if (const auto started = cluster.text(api::kRepair.start({})); !started)
-          return report(started.error(), "repair");
-      fmt::print("{} a repair, which restores missing blob replicas in the background\n",
-                 arguments.dry_run ? "Would start" : "Started");
+          return failure(started.error(), "repair");
+      out.print("{} a repair, which restores missing blob replicas in the background\n",
+                arguments.dry_run ? "Would start" : "Started");
       flush_output();
     }
     const auto& problems = status->problems;
     if (!problems.empty() && !is_last) continue;
-    fmt::print("{}\n", problems.empty() ? "The cluster reports no problems" : "These problems remain:");
-    for (const auto& problem : problems) print_problem(problem);
-    if (problems.empty()) return code;
-    return has_quorum ? kExitFailed : kExitUnavailable;
+    if (problems.empty()) return {Value{"The cluster reports no problems\n"}, code};
+    return {Value{"These problems remain:\n" + problem_lines(problems)}, has_quorum ? kExitFailed : kExitUnavailable};
   }
 }
 
 }  // namespace
 
-void add_heal(CLI::App& app, Invocation& invocation) {
-  auto arguments = std::make_shared<HealArguments>();
-  CLI::App* command =
-      add_command(app, "heal", "Start this host's stopped services and repair blob replicas", kClusterGroup);
-  add_host_option(*command, arguments->host);
-  command->add_option("--attempts", arguments->attempts, "Try to start each systemd unit this many times")
-      ->check(CLI::Range(1, 100))
-      ->capture_default_str();
-  command->add_option("--wait", arguments->wait_seconds, "Wait up to this many seconds for problems to clear")
-      ->capture_default_str();
-  command->add_flag("--dry-run", arguments->dry_run, "Show the steps without taking them");
-  command->footer(
-      "Example:\n  sudo kraken heal\n\nNever deletes images, replaces a node or forces a quorum. Leaves masked and "
-      "disabled units alone.\n"
-      "Exits with 1 if a problem remains, and with 4 without a quorum.");
-  command->callback([&invocation, arguments] { invocation.run = [arguments] { return heal(*arguments); }; });
+Commands heal_commands() {
+  return {command<heal, HealArguments>(
+      "heal", "Start this host's stopped services and repair blob replicas",
+      "Example:\n  sudo kraken heal\n\n"
+      "Never deletes images, replaces a node or forces a quorum. Leaves masked and disabled units alone.\n"
+      "Exits with 1 if a problem remains, and with 4 without a quorum.")};
 }
 
 }  // namespace kraken::tools

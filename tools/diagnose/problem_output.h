@@ -1,14 +1,17 @@
 #pragma once
-// How commands print problems.
-// Threads: the main thread.
+// How commands show problems. Threads: pure functions.
 
-#include "src/node/health/problems.h"
+#include <string>
+#include <string_view>
+
+#include "src/api/messages/status.h"
 
 namespace kraken::tools {
 
-void print_problem(const admin::Problem& problem);
+/// It precedes each host that did not respond, in Outcome::except_on.
+inline constexpr std::string_view kNoAnswerFrom = "warning: no answer from ";
 
-/// Warns of each host that did not respond, and returns the exit code.
-int report_unanswered(const admin::Strings& unanswered);
+/// Returns two lines for each problem.
+std::string problem_lines(const std::vector<admin::Problem>& problems);
 
 }  // namespace kraken::tools

@@ -1,33 +1,46 @@
-#include <CLI/CLI.hpp>
+// kraken status: the cluster's health, once or as it changes.
+
 #include <algorithm>
-#include <cstdio>
 #include <iterator>
-#include <nlohmann/json.hpp>
 #include <set>
 #include <thread>
 
 #include "src/base/json_fields.h"
 #include "src/base/printable.h"
-#include "tools/admin_session.h"
 #include "tools/cluster/rollout.h"
 #include "tools/command.h"
 #include "tools/diagnose/problem_output.h"
 #include "tools/image_names.h"
+#include "tools/status_session.h"
 
 namespace kraken::tools {
 namespace {
 
-using json = nlohmann::ordered_json;
-
 constexpr std::size_t kShardsShown = 10;
 constexpr std::size_t kAgentsShown = 20;
 
-struct Words {
-  std::string host;
-  unsigned watch_seconds = 2;
-  std::string exit_when;
-  unsigned timeout_seconds = 0;
-  bool verbose = false;
+struct StatusArguments {
+  std::string host, exit_when;
+  std::chrono::seconds watch{2}, timeout{0};
+  bool is_watching = false, verbose = false;
+
+  void declare(Options& options) {
+    options.host(host);
+    options.output();
+    options.add("--verbose", verbose, "Also show the ring's epoch, incarnations, roles and replica counts");
+    options.add("--watch", watch, "Check at this interval in seconds, and print each change")
+        .range(1, 86400)
+        .shows_default()
+        .value_is_optional(is_watching);
+    options.add("--exit-when", exit_when, arg::choice("STATE", "ok,serving,redundant"),
+                "Watch until there is no problem (ok), writes work (serving) or any node may be lost (redundant)");
+    options.add("--timeout", timeout, "Stop watching after this many seconds");
+  }
+};
+
+struct StatusChange {
+  std::string time{}, event{}, text{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(time, event, text) }
 };
 
 /// The parts of ClusterStatus::backup that the table shows.
@@ -60,30 +73,30 @@ std::string roles_text(const admin::NodeStatus& node) {
 
 /// The ring as the node that has heard of the latest one sees it, what a further one waits for, and the shards on the
 /// way.
-void print_ring(const admin::ClusterStatus& status, bool verbose) {
+void append_ring(std::string& out, const admin::ClusterStatus& status, bool verbose) {
   const std::string waits_for = status.pending_ring_change();
   for (const admin::NodeStatus& node : status.nodes) {
     // Without a quorum, an empty node advises a replacement that cannot work.
     if (node.up && node.ring.standing != "member" && status.summary.without_leader.empty())
-      fmt::print("  {}: {}\n", node.label, node.ring.standing);
+      append_to(out, "  {}: {}\n", node.label, node.ring.standing);
   }
   const admin::RingStatus ring = status.newest_ring();
   if (ring.epoch == 0) return;
   const auto active = std::ranges::count_if(ring.nodes, &admin::RingMember::is_active);
-  fmt::print("Ring:   {}{} {}, {}\n", verbose ? fmt::format("epoch {}, ", ring.epoch) : "", active,
-             active == 1 ? "node" : "nodes",
-             ring.settled ? "settled" : fmt::format("{} of {} shards rebalanced", ring.satisfied, ring.shards));
-  if (!waits_for.empty()) fmt::print("  ring change pending: {}\n", waits_for);
+  append_to(out, "Ring:   {}{} {}, {}\n", verbose ? fmt::format("epoch {}, ", ring.epoch) : "", active,
+            active == 1 ? "node" : "nodes",
+            ring.settled ? "settled" : fmt::format("{} of {} shards rebalanced", ring.satisfied, ring.shards));
+  if (!waits_for.empty()) append_to(out, "  ring change pending: {}\n", waits_for);
   std::size_t moving = 0;
   for (const admin::ShardStatus& shard : status.shards) {
     if (!shard.move) continue;
     if (++moving > kShardsShown) continue;
     const admin::ShardMove& move = *shard.move;
-    fmt::print("  shard {}: {}{}{}, {} %{}\n", shard.shard, move.phase, move.to.empty() ? "" : ", to " + move.to,
-               move.from.empty() ? "" : ", from " + move.from, move.percent,
-               move.behind > 0 ? fmt::format(", {} entries behind", move.behind) : "");
+    append_to(out, "  shard {}: {}{}{}, {} %{}\n", shard.shard, move.phase, move.to.empty() ? "" : ", to " + move.to,
+              move.from.empty() ? "" : ", from " + move.from, move.percent,
+              move.behind > 0 ? fmt::format(", {} entries behind", move.behind) : "");
   }
-  if (moving > kShardsShown) fmt::print("  and {} more shards\n", moving - kShardsShown);
+  if (moving > kShardsShown) append_to(out, "  and {} more shards\n", moving - kShardsShown);
 }
 
 std::string repair_text(const admin::ClusterStatus& status) {
@@ -91,9 +104,8 @@ std::string repair_text(const admin::ClusterStatus& status) {
   const auto all = status.shards_to_repair();
   const auto satisfied = repair.shards_satisfied;
   if (all > 0 && satisfied == all) return "all blobs are balanced";
-  std::string text =
-      fmt::format("{} of {} shards balanced, {} copies ({}) to make, {} to delete", satisfied,
-                  all, repair.copies_left, bytes_text(repair.bytes_left), repair.let_go_left);
+  std::string text = fmt::format("{} of {} shards balanced, {} copies ({}) to make, {} to delete", satisfied, all,
+                                 repair.copies_left, bytes_text(repair.bytes_left), repair.let_go_left);
   if (repair.bytes_per_second > 0) text += fmt::format(", {}/s", human_bytes(repair.bytes_per_second));
   if (repair.eta_s) text += fmt::format(", about {} left", human_duration(*repair.eta_s));
   if (!repair.waits_for.empty()) text += fmt::format("; no response from {}", fmt::join(repair.waits_for, ", "));
@@ -101,16 +113,16 @@ std::string repair_text(const admin::ClusterStatus& status) {
 }
 
 /// With the values that have been on their way for the longest, and why.
-void print_remotes(const admin::ClusterStatus& status) {
+void append_remotes(std::string& out, const admin::ClusterStatus& status) {
   for (const admin::RemoteStatus& remote : status.remotes) {
     const auto waiting = remote.waiting;
-    fmt::print("Remote: {}: {}\n", remote.name,
-               waiting == 0
-                   ? "has everything"
-                   : fmt::format("{} changes pending, the oldest for {}", waiting, human_duration(remote.lag_s)));
+    append_to(out, "Remote: {}: {}\n", remote.name,
+              waiting == 0
+                  ? "has everything"
+                  : fmt::format("{} changes pending, the oldest for {}", waiting, human_duration(remote.lag_s)));
     for (const admin::LateValue& late : remote.oldest)
-      fmt::print("  {} {}: {}\n", human_duration(late.age_s), late.value,
-                 printable(late.error.empty() ? "in progress" : late.error));
+      append_to(out, "  {} {}: {}\n", human_duration(late.age_s), late.value,
+                printable(late.error.empty() ? "in progress" : late.error));
   }
 }
 
@@ -120,9 +132,9 @@ std::string state_text(const admin::NodeStatus& node) {
   return !node.takes_no_pushes.empty() ? "no pushes" : "ready";
 }
 
-void print_nodes(const std::vector<admin::NodeStatus>& nodes) {
-  std::vector<std::vector<std::string>> rows{{"NODE", "ADDRESS", "STATE", "UPTIME", "LEADS", "LAG",
-                                              "METADATA / FREE", "BLOBS / FREE", "MEMORY", "AGENTS", "VERSION"}};
+void append_nodes(std::string& out, const std::vector<admin::NodeStatus>& nodes) {
+  Rows rows{{"NODE", "ADDRESS", "STATE", "UPTIME", "LEADS", "LAG", "METADATA / FREE", "BLOBS / FREE", "MEMORY",
+             "AGENTS", "VERSION"}};
   for (const admin::NodeStatus& node : nodes) {
     if (!node.up) {
       rows.push_back({node.label, node.host, "down", "-", "-", "-", "-", "-", "-", "-", "-"});
@@ -130,16 +142,15 @@ void print_nodes(const std::vector<admin::NodeStatus>& nodes) {
     }
     const auto& shards = node.groups;
     rows.push_back({node.label, node.host, state_text(node), human_duration(node.uptime_s),
-                    fmt::format("{} of {}", shards.led, shards.total),
-                    fmt::format("{}", shards.lag_entries), disk_text(node, "metadata"), disk_text(node, "blobs"),
-                    bytes_text(node.resident_bytes), fmt::format("{}", node.agents_known),
-                    fmt::format("{} ({})", node.version, node.commit)});
+                    fmt::format("{} of {}", shards.led, shards.total), fmt::format("{}", shards.lag_entries),
+                    disk_text(node, "metadata"), disk_text(node, "blobs"), bytes_text(node.resident_bytes),
+                    fmt::format("{}", node.agents_known), fmt::format("{} ({})", node.version, node.commit)});
   }
-  fmt::print("{}\n", format_table(rows));
+  append_to(out, "{}\n", format_table(rows));
 }
 
 /// Those that wait for something first, since a fleet has more than a terminal.
-void print_agents(const admin::ClusterStatus& status) {
+void append_agents(std::string& out, const admin::ClusterStatus& status) {
   const auto& all = status.agents;
   if (all.empty()) return;
   std::vector<admin::AgentStatus> agents;
@@ -150,60 +161,61 @@ void print_agents(const admin::ClusterStatus& status) {
   std::size_t known = 0;
   for (const admin::NodeStatus& node : status.nodes) known += node.agents_known;
   known = std::max(known, agents.size());
-  std::vector<std::vector<std::string>> rows{{"AGENT", "ADDRESS", "STATE"}};
+  Rows rows{{"AGENT", "ADDRESS", "STATE"}};
   for (std::size_t i = 0; i < std::min(agents.size(), kAgentsShown); ++i) {
     const admin::AgentStatus& agent = agents[i];
     rows.push_back({agent.name, agent.address,
                     agent.is_overdue()      ? "unknown: last report " + human_duration(agent.heard_s) + " ago"
                     : agent.problem.empty() ? "ready"
-                                            : agent.problem});
+                                            : quote_node(agent.problem)});
   }
-  fmt::print("{}", format_table(rows));
+  append_to(out, "{}", format_table(rows));
   if (known > kAgentsShown)
-    fmt::print("and {} more agents; -o json lists the first {}\n", known - kAgentsShown, admin::kAgentsListed);
-  fmt::print("\n");
+    append_to(out, "and {} more agents; -o json lists the first {}\n", known - kAgentsShown, admin::kAgentsListed);
+  out += "\n";
 }
 
 std::string backlog_text(const admin::Backlog& backlog) {
   return fmt::format("{} pending, the oldest for {}", backlog.waiting, human_duration(backlog.oldest_seconds));
 }
 
-void print_backlogs(const admin::ClusterStatus& status) {
+void append_backlogs(std::string& out, const admin::ClusterStatus& status) {
   for (const auto& [kind, backlog] : status.tasks)
-    if (backlog.waiting > 0) fmt::print("Tasks:  {}: {}\n", kind, backlog_text(backlog));
+    if (backlog.waiting > 0) append_to(out, "Tasks:  {}: {}\n", kind, backlog_text(backlog));
   for (const admin::BackendStatus& backend : status.backends)
-    fmt::print("Backend: {}: {}{}\n", with_pod_names(backend.name),
-               !backend.why.empty() ? "failing"
-               : backend.written    ? "no failed writes"
-                                    : "read-only",
-               backend.waiting > 0 ? "; " + backlog_text(backend) : "");
+    append_to(out, "Backend: {}: {}{}\n", pod_name(backend.name),
+              !backend.why.empty() ? "failing"
+              : backend.written    ? "no failed writes"
+                                   : "read-only",
+              backend.waiting > 0 ? "; " + backlog_text(backend) : "");
 }
 
-void print_backup(const Result<BackupSummary>& backup) {
-  if (!backup) return fmt::print("Backup: unknown ({})\n", backup.error().detail);
+void append_backup(std::string& out, const Result<BackupSummary>& backup) {
+  if (!backup) return append_to(out, "Backup: unknown ({})\n", backup.error().detail);
   std::string text = backup->last_success_at ? fmt::format("last {}, verified {}", *backup->last_success_at,
                                                            backup->last_verified_at.value_or("never"))
                                              : "none yet";
   if (!backup->schedule) text += "; no backup.schedule";
   if (backup->next_at) text += "; next " + *backup->next_at;
   if (backup->running) text += fmt::format("; {} is running `{}`", backup->running->node, backup->running->operation);
-  fmt::print("Backup: {}\n", text);
+  append_to(out, "Backup: {}\n", text);
 }
 
-void print_first_expiry(const std::vector<admin::NodeStatus>& nodes) {
+void append_first_expiry(std::string& out, const std::vector<admin::NodeStatus>& nodes) {
   std::map<std::string, std::string> by_time;
   for (const admin::NodeStatus& node : nodes)
     for (const admin::CertificateExpiry& one : node.certificates)
       by_time.emplace(one.not_after, fmt::format("{} on {}", one.name, node.label));
   if (!by_time.empty())
-    fmt::print("TLS:    certificates are valid until {} ({})\n", by_time.begin()->first, by_time.begin()->second);
+    append_to(out, "TLS:    certificates are valid until {} ({})\n", by_time.begin()->first, by_time.begin()->second);
 }
 
 /// What only support and membership changes need.
-void print_details(const admin::ClusterStatus& status) {
+void append_details(std::string& out, const admin::ClusterStatus& status) {
   for (const admin::NodeStatus& node : status.nodes)
-    if (node.up) fmt::print("Node:   {}: incarnation {}, roles {}\n", node.label, node.incarnation, roles_text(node));
-  fmt::print("{}\n", status.words);
+    if (node.up)
+      append_to(out, "Node:   {}: incarnation {}, roles {}\n", node.label, node.incarnation, roles_text(node));
+  append_to(out, "{}\n", status.words);
 }
 
 /// The nodes that a new or wiped node waits for. Empty once a reachable node has been a member of a cluster.
@@ -216,153 +228,133 @@ std::vector<const admin::NodeStatus*> awaited_nodes(const admin::ClusterStatus& 
 }
 
 /// In place of the problems, which all follow from this.
-void print_awaited(const std::vector<const admin::NodeStatus*>& awaited) {
-  fmt::print("Unavailable: no reachable node has joined the cluster yet; start these nodes, or open their ports\n");
-  for (const admin::NodeStatus* node : awaited) fmt::print("  {}: {}\n", node->label, printable(node->error));
+void append_awaited(std::string& out, const std::vector<const admin::NodeStatus*>& awaited) {
+  append_to(out, "Unavailable: no reachable node has joined the cluster yet; start these nodes, or open their ports\n");
+  for (const admin::NodeStatus* node : awaited) append_to(out, "  {}: {}\n", node->label, printable(node->error));
 }
 
-void print_table(const admin::ClusterStatus& status, bool verbose) {
-  if (const auto awaited = awaited_nodes(status); !awaited.empty() && !verbose) return print_awaited(awaited);
-  fmt::print("{}\n", status.health.text);
+void append_table(std::string& out, const admin::ClusterStatus& status, bool verbose) {
+  if (const auto awaited = awaited_nodes(status); !awaited.empty() && !verbose) return append_awaited(out, awaited);
+  append_to(out, "{}\n", status.health.text);
   if (std::ranges::any_of(status.nodes, &admin::NodeStatus::open))
-    fmt::print("Open: anyone who reaches the nodes can read, write and administer without a login (access.open)\n");
-  for (const admin::Problem& problem : status.problems) print_problem(problem);
+    append_to(out, "Open: anyone who reaches the nodes can read, write and administer without a login (access.open)\n");
+  out += problem_lines(status.problems);
   const PullTotals& hour = status.last_hour;
-  fmt::print(
+  append_to(
+      out,
       "Last hour: agents served {} requests, failed {} and passed on {}; {} came from peers, {} from nodes, {} from "
       "backends\n",
       hour.served, hour.failed, hour.passed_on, bytes_text(hour.peer_bytes), bytes_text(hour.node_bytes),
       bytes_text(hour.upstream_bytes));
-  fmt::print("\n");
-  print_nodes(status.nodes);
-  print_agents(status);
+  out += "\n";
+  append_nodes(out, status.nodes);
+  append_agents(out, status);
   std::map<std::string, std::uint64_t> checks;
   for (const admin::NodeStatus& node : status.nodes)
     for (const auto& [result, count] : node.pull_secrets) checks[result] += count;
   if (!checks.empty())
-    fmt::print("Requests for private images: {} approved, {} denied, {} without a pull secret\n", checks["approved"],
-               checks["denied"], checks["missing"]);
+    append_to(out, "Requests for private images: {} approved, {} denied, {} without a pull secret\n",
+              checks["approved"], checks["denied"], checks["missing"]);
   std::set<std::string> notes;
   for (const admin::NodeStatus& node : status.nodes) notes.insert(node.notes.begin(), node.notes.end());
-  for (const std::string& note : notes) fmt::print("Note: {}\n", printable(note));
+  for (const std::string& note : notes) append_to(out, "Note: {}\n", printable(note));
   const auto& shards = status.summary;
   std::string leaders;
   for (const auto& leader : shards.leaders)
     leaders += fmt::format("{}{} {}", leaders.empty() ? "" : ", ", leader.first, leader.second);
-  fmt::print("Shards: {}; leaders: {}\n", shards.total, leaders.empty() ? "none" : leaders);
-  print_ring(status, verbose);
-  fmt::print("{}", rollout_text(status.rollout));
-  fmt::print("Repair: {}\n", repair_text(status));
-  print_remotes(status);
-  print_backlogs(status);
-  if (status.backup) print_backup(parse_message<BackupSummary>(status.backup->text));
-  print_first_expiry(status.nodes);
-  for (const std::string& risk : status.zone_risks) fmt::print("Warning: {}\n", risk);
-  if (status.next) fmt::print("Next:   {}\n", status.next->words);
-  if (verbose) print_details(status);
+  append_to(out, "Shards: {}; leaders: {}\n", shards.total, leaders.empty() ? "none" : leaders);
+  append_ring(out, status, verbose);
+  append_to(out, "{}", rollout_text(status.rollout));
+  append_to(out, "Repair: {}\n", repair_text(status));
+  append_remotes(out, status);
+  append_backlogs(out, status);
+  if (status.backup) append_backup(out, parse_message<BackupSummary>(status.backup->text));
+  append_first_expiry(out, status.nodes);
+  for (const std::string& risk : status.zone_risks) append_to(out, "Warning: {}\n", risk);
+  if (status.next) append_to(out, "Next:   {}\n", status.next->words);
+  if (verbose) append_details(out, status);
 }
 
 bool fails_clients(const admin::ClusterStatus& status) {
-  return status.has_problem("no_leader") || status.has_problem("pulls_failing") || status.has_problem("pushes_failing");
+  return status.has_problem(ProblemCode::kNoLeader) || status.has_problem(ProblemCode::kPullsFailing) ||
+         status.has_problem(ProblemCode::kPushesFailing);
 }
 
 bool has_reached(const admin::ClusterStatus& status, const std::string& goal) {
   if (goal == "serving")
-    return !status.has_problem("no_leader") && !status.has_problem("no_pushes") &&
-           !status.has_problem("pushes_failing");
+    return !status.has_problem(ProblemCode::kNoLeader) && !status.has_problem(ProblemCode::kNoPushes) &&
+           !status.has_problem(ProblemCode::kPushesFailing);
   if (goal == "redundant") return status.health.tolerance > 0 && status.next && status.next->replace;
   return goal == "ok" && status.problems.empty();
 }
 
 /// Prints a line for each change.
-int watch_status(const Words& words, Output output) {
-  const auto print_change = [output](const char* event, const std::string& text) {
-    const std::string time = to_rfc3339(system_clock().wall());
-    fmt::print("{}\n", output == Output::kJson ? json{{"time", time}, {"event", event}, {"text", text}}.dump()
-                                               : fmt::format("{} {:<8} {}", time, event, printable(text)));
+Outcome watch_status(const StatusArguments& arguments, Printer& out) {
+  const auto emit_change = [&out](const char* event, const std::string& text) {
+    const StatusChange change{to_rfc3339(system_clock().wall()), event, text};
+    out.emit({fmt::format("{} {:<8} {}\n", change.time, event, printable(text)), message_text(change)});
     flush_output();
   };
-  AdminSession cluster(words.host);
-  const MonotonicTime end = words.timeout_seconds == 0
-                                ? MonotonicTime::max()
-                                : system_clock().monotonic() + std::chrono::seconds(words.timeout_seconds);
+  StatusSession cluster(arguments.host);
+  const MonotonicTime end =
+      arguments.timeout.count() == 0 ? MonotonicTime::max() : system_clock().monotonic() + arguments.timeout;
   std::string last_headline;
   std::set<std::string> known;
   for (;;) {
     const auto status = cluster.status();
     if (!status && exit_code_of(status.error()) != kExitUnavailable && last_headline.empty())
-      return report(status.error());
+      return failure(status.error());
     const std::string line = status ? status->health.text : "Unreachable: " + status.error().detail;
     const std::string gist =
         line.substr(0, line.find(' ')) + line.substr(line.find(": ") + 1);  // without the start time
-    if (std::exchange(last_headline, gist) != gist) print_change("health", line);
+    if (std::exchange(last_headline, gist) != gist) emit_change("health", line);
     if (status) {
       std::set<std::string> ended = std::exchange(known, {});
       for (const admin::Problem& problem : status->problems) {
         const std::string key = problem.code + " " + problem.subject;
         if (known.insert(key).second && ended.erase(key) == 0)
-          print_change("problem", problem_text(problem) + "; next: " + problem_next(problem));
+          emit_change("problem", problem_text(problem) + "; next: " + problem_next(problem));
       }
-      for (const std::string& key : ended) print_change("resolved", key);
-      if (has_reached(*status, words.exit_when)) return kExitOk;
+      for (const std::string& key : ended) emit_change("resolved", key);
+      if (has_reached(*status, arguments.exit_when)) return kExitOk;
     }
     const Duration left = end - system_clock().monotonic();
     if (left <= Duration::zero())
-      return words.exit_when.empty() && status && has_reached(*status, "serving") && !fails_clients(*status)
+      return arguments.exit_when.empty() && status && has_reached(*status, "serving") && !fails_clients(*status)
                  ? kExitOk
                  : kExitUnavailable;
-    std::this_thread::sleep_for(std::min<Duration>(left, std::chrono::seconds(words.watch_seconds)));
+    std::this_thread::sleep_for(std::min<Duration>(left, arguments.watch));
   }
 }
 
-int show(const Words& words, Output output) {
-  AdminSession cluster(words.host);
+Outcome show_status(const StatusArguments& arguments, Printer& out) {
+  if (arguments.is_watching || !arguments.exit_when.empty()) return watch_status(arguments, out);
+  StatusSession cluster(arguments.host);
   if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
   const auto status = cluster.status();
   if (!status) {
     if (exit_code_of(status.error()) != kExitUnavailable || status.error().detail.contains(": HTTP 503: "))
-      return report(status.error());
-    return report(
+      return failure(status.error());
+    return failure(
         status.error(),
         fmt::format("cannot reach a node at {}:{} (check that `kraken node` is running and binds that address)",
                     cluster.node.host, cluster.node.port));
   }
-  if (output == Output::kJson) {
-    fmt::print("{}", cluster.status_text());
-  } else {
-    print_table(*status, words.verbose);
-  }
-  return fails_clients(*status) ? kExitUnavailable : kExitOk;
+  std::string text;
+  append_table(text, *status, arguments.verbose);
+  return {Value{text, cluster.status_text()}, fails_clients(*status) ? kExitUnavailable : kExitOk};
 }
 
 }  // namespace
 
-void add_status(CLI::App& app, Invocation& invocation) {
-  auto words = std::make_shared<Words>();
-  CLI::App* command =
-      add_command(app, "status", "Show cluster health: nodes, leaders, lag, disks and agents", kMonitorGroup);
-  add_host_option(*command, words->host);
-  add_output_option(*command, invocation);
-  command->add_flag("--verbose", words->verbose, "Also show the ring's epoch, incarnations, roles and replica counts");
-  CLI::Option* watch =
-      command->add_option("--watch", words->watch_seconds, "Check at this interval in seconds, and print each change")
-          ->expected(0, 1)
-          ->capture_default_str()
-          ->check(CLI::Range(1, 86400));
-  command
-      ->add_option("--exit-when", words->exit_when,
-                   "Watch until there is no problem (ok), writes work (serving) or any node may be lost (redundant)")
-      ->check(CLI::IsMember({"ok", "serving", "redundant"}));
-  command->add_option("--timeout", words->timeout_seconds, "Stop watching after this many seconds");
-  command->footer(
-      "Example:\n  kraken status\n  kraken status --host 10.0.0.1\n  kraken status -o json | jq '.nodes[].ready'\n"
-      "  kraken status --exit-when redundant --timeout 600\n\n"
-      "`kraken help CODE` explains a problem.\nExits with 4 if a shard has no leader, pulls or pushes keep failing, no "
-      "node is reachable, or --exit-when times out.");
-  command->callback([&invocation, words, watch] {
-    const auto run = watch->count() > 0 || !words->exit_when.empty() ? watch_status : show;
-    invocation.run = [&invocation, words, run] { return run(*words, invocation.output); };
-  });
+Commands status_commands() {
+  return {command<show_status, StatusArguments>("status", "Show cluster health: nodes, leaders, lag, disks and agents",
+                                                "Example:\n  kraken status\n  kraken status --host 10.0.0.1\n"
+                                                "  kraken status -o json | jq '.nodes[].ready'\n"
+                                                "  kraken status --exit-when redundant --timeout 600\n\n"
+                                                "`kraken help CODE` explains a problem.\n"
+                                                "Exits with 4 if a shard has no leader, pulls or pushes keep failing, "
+                                                "no node is reachable, or --exit-when times out.")};
 }
 
 }  // namespace kraken::tools

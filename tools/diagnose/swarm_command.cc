@@ -1,42 +1,81 @@
 // kraken swarm ls|watch|record|replay: what an agent fetches and gives, from whom, and what it waits for.
 
-#include <unistd.h>
-
-#include <CLI/CLI.hpp>
 #include <fstream>
 #include <thread>
 
 #include "src/api/messages/swarm.h"
-#include "src/base/json_fields.h"
-#include "tools/asked.h"
+#include "src/api/uber.h"
+#include "tools/admin_session.h"
 #include "tools/command.h"
-#include "tools/output.h"
+#include "tools/image_names.h"
 
 namespace kraken::tools {
 namespace {
 
-using Rows = std::vector<std::vector<std::string>>;
 using Seconds = std::chrono::duration<double>;
 
-struct Words {
+struct SwarmArguments {
   std::string host;
-  std::string file;
-  double every = 1;
-  std::uint32_t count = 0;  // of looks; 0: until it is interrupted
-  double speed = 1;
+  Seconds every{1};
+  std::uint32_t count = 0;  // Zero takes samples until the command is interrupted.
   bool peers = false;
+
+  void declare_agent(Options& options) { options.host(host, "Connect to this agent (HOST[:API_PORT])"); }
+  void declare_peers(Options& options) {
+    options.add("--peers", peers, "Show each peer's progress and bytes transferred");
+  }
+  void declare_samples(Options& options) {
+    options.add("--every", every, "Set the interval between samples, in seconds").range(0.05, 3600.0).shows_default();
+    options.add("--count", count, "Exit after this many samples");
+  }
+};
+
+struct ListSwarmArguments : SwarmArguments {
+  void declare(Options& options) {
+    declare_agent(options);
+    declare_peers(options);
+    options.output();
+  }
+};
+
+struct WatchSwarmArguments : ListSwarmArguments {
+  void declare(Options& options) {
+    ListSwarmArguments::declare(options);
+    declare_samples(options);
+  }
+};
+
+struct RecordSwarmArguments : SwarmArguments {
+  void declare(Options& options) {
+    declare_agent(options);
+    declare_samples(options);
+  }
+};
+
+struct ReplaySwarmArguments : SwarmArguments {
+  std::string file;
+  double speed = 1;
+
+  void declare(Options& options) {
+    declare_peers(options);
+    options
+        .add("file", file, {.name = "TEXT", .meaning = arg::Meaning::kExistingFile},
+             "File written by `kraken swarm record`")
+        .required();
+    options.add("--speed", speed, "Multiply the playback speed by this factor").range(0.01, 1000.0).shows_default();
+  }
 };
 
 std::string percent(double part, double whole) {
   return whole > 0 ? fmt::format("{:.0f} %", std::floor(100 * part / whole)) : "";
 }
 
-/// Shows one look after the other; rates are those since the one before.
+/// Turns one sample after the other into text. The rates are those since the sample before.
 class Screen {
  public:
-  Screen(bool with_peers, bool redraws) : with_peers_(with_peers), redraws_(redraws && ::isatty(STDOUT_FILENO) != 0) {}
+  explicit Screen(bool with_peers) : with_peers_(with_peers) {}
 
-  void show(const agent::SwarmSample& look, double time) {
+  std::string text_of(const agent::SwarmSample& look, double time) {
     Rows rows{
         {"blob", "repository", "size", "progress", "rate", "eta", "from peers", "uploaded", "peers", "waiting for"}};
     Rows neighbours{{"blob", "peer", "progress", "received", "sent"}};
@@ -51,9 +90,9 @@ class Screen {
     }
     here_ = std::move(here);
     time_ = time;
-    if (redraws_) clear_screen();
-    fmt::print("{}", rows.size() > 1 ? format_table(rows) : "This agent has no active torrents\n");
-    if (with_peers_ && neighbours.size() > 1) fmt::print("\n{}", format_table(neighbours));
+    std::string text = rows.size() > 1 ? format_table(rows) : "This agent has no active torrents\n";
+    if (with_peers_ && neighbours.size() > 1) text += "\n" + format_table(neighbours);
+    return text;
   }
 
  private:
@@ -66,7 +105,7 @@ class Screen {
     const auto before = here_.find(digest);
     const double rate = before != here_.end() && seconds > 0 ? (here - before->second) / seconds : 0;
     return {digest.substr(0, kNameLength),
-            torrent.repository,
+            pod_name(torrent.repository),
             human_bytes(bytes),
             percent(here, bytes),
             rate > 0 ? human_bytes(rate) + "/s" : "",
@@ -74,43 +113,55 @@ class Screen {
             percent(from_peers, from_peers + static_cast<double>(torrent.bytes_from_origins)),
             human_bytes(static_cast<double>(torrent.bytes_given)),
             std::to_string(torrent.neighbours.size()),
-            torrent.waits_for};
+            quote_node(torrent.waits_for)};
   }
 
   const bool with_peers_;
-  const bool redraws_;
   std::map<std::string, double> here_;  // bytes by digest, at `time_`
   double time_ = 0;
 };
 
-int watch(const Words& words, Output output) {
+/// Passes each sample to `each`, with its time.
+Outcome sample_swarm(const SwarmArguments& arguments, const std::function<void(const agent::SwarmSample&)>& each) {
   Caller caller(net::Servers::kNamedOrAgents);
-  const auto target = find_asked(caller, words.host, Asked::kOwnAgent);
+  const auto target = find_asked(caller, arguments.host, ServerKind::kOwnAgent);
   if (!target) return refused(target.error());
-  Screen screen(words.peers, words.count != 1);
+
   const MonotonicTime began = system_clock().monotonic();
   for (std::uint32_t looks = 1;; ++looks) {
-    const auto text = caller.get(target->host, target->port, "/x/swarm");
-    if (!text) return report(text.error(), "swarm");
-    auto look = parse_message<agent::SwarmSample>(*text);
+    auto look = call_process(caller, *target, api::kAgentApi.swarm({}), std::chrono::seconds(10));
+    if (!look && look.error().code != Code::kProtocol) return failure(look.error(), "swarm");
     if (!look)
-      return report(Error{Code::kProtocol, "the server is not a kraken agent; check the address and port in --host"});
-    const double seconds = look->seconds.emplace(Seconds(system_clock().monotonic() - began).count());
-    if (output == Output::kJson) {
-      fmt::print("{}\n", message_text(*look));
-    } else {
-      screen.show(*look, seconds);
-    }
-    if (std::fflush(stdout) != 0) return report(Error{Code::kIo, "cannot write to standard output"}, "swarm");
-    if (looks == words.count) return kExitOk;
-    std::this_thread::sleep_for(Seconds(words.every));
+      return failure(Error{Code::kProtocol, "the server is not a kraken agent; check the address and port in --host"});
+    look->seconds = Seconds(system_clock().monotonic() - began).count();
+    each(*look);
+    if (std::fflush(stdout) != 0) return failure(Error{Code::kIo, "cannot write to standard output"}, "swarm");
+    if (looks == arguments.count) return kExitOk;
+    std::this_thread::sleep_for(arguments.every);
   }
 }
 
-int replay(const Words& words) {
-  std::ifstream file(words.file);
-  if (!file) return report(Error{Code::kIo, "cannot read the file"}, words.file);
-  Screen screen(words.peers, true);
+Outcome watch_swarm(const SwarmArguments& arguments, Printer& out) {
+  Screen screen(arguments.peers);
+  return sample_swarm(arguments, [&](const agent::SwarmSample& look) {
+    const Value shown{screen.text_of(look, *look.seconds), message_text(look)};
+    return arguments.count == 1 ? out.emit(shown) : out.redraw(shown);
+  });
+}
+
+Outcome list_swarm(SwarmArguments arguments, Printer& out) {
+  arguments.count = 1;
+  return watch_swarm(arguments, out);
+}
+
+Outcome record_swarm(const SwarmArguments& arguments, Printer& out) {
+  return sample_swarm(arguments, [&](const agent::SwarmSample& look) { out.print("{}\n", message_text(look)); });
+}
+
+Outcome replay_swarm(const ReplaySwarmArguments& arguments, Printer& out) {
+  std::ifstream file(arguments.file);
+  if (!file) return failure(Error{Code::kIo, "cannot read the file"}, arguments.file);
+  Screen screen(arguments.peers);
   const auto began = std::chrono::steady_clock::now();
   std::string line;
   for (std::size_t number = 1; std::getline(file, line); ++number) {
@@ -118,10 +169,10 @@ int replay(const Words& words) {
     const auto look = parse_message<agent::SwarmSample>(line);
     const auto seconds = look ? look->seconds : std::nullopt;
     if (!seconds)
-      return report(Error{Code::kInvalidArgument, "invalid swarm data; expected the output of `kraken swarm record`"},
-                    fmt::format("{}, line {}", words.file, number));
-    std::this_thread::sleep_until(began + Seconds(*seconds / words.speed));
-    screen.show(*look, *seconds);
+      return failure(Error{Code::kInvalidArgument, "invalid swarm data; expected the output of `kraken swarm record`"},
+                     fmt::format("{}, line {}", arguments.file, number));
+    std::this_thread::sleep_until(began + Seconds(*seconds / arguments.speed));
+    out.redraw({screen.text_of(*look, *seconds)});
     std::fflush(stdout);
   }
   return kExitOk;
@@ -129,41 +180,17 @@ int replay(const Words& words) {
 
 }  // namespace
 
-void add_swarm(CLI::App& app, Invocation& invocation) {
-  CLI::App* swarm = add_command(app, "swarm", "Show an agent's peer-to-peer transfers", kMonitorGroup);
-  swarm->require_subcommand(1);
-  const auto words = std::make_shared<Words>();
-  const auto add = [&](const std::string& name, const std::string& help, const std::string& example,
-                       std::function<int()> run) {
-    CLI::App* command = add_command(*swarm, name, help);
-    command->footer(fmt::format("Examples:\n  kraken swarm {} {}", name, example));
-    command->callback([&invocation, run = std::move(run)] { invocation.run = run; });
-    return command;
-  };
-  CLI::App* list = add("ls", "List the agent's torrents", "--peers", [&invocation, words] {
-    words->count = 1;
-    return watch(*words, invocation.output);
-  });
-  CLI::App* live = add("watch", "Watch transfers live, with rates and time remaining", "--every 0.5",
-                       [&invocation, words] { return watch(*words, invocation.output); });
-  CLI::App* record = add("record", "Record transfers as one JSON line per sample", "--count 60 > pull.jsonl",
-                         [words] { return watch(*words, Output::kJson); });
-  CLI::App* again = add("replay", "Replay a recording", "pull.jsonl --speed 4", [words] { return replay(*words); });
-  for (CLI::App* command : {list, live, record})
-    add_host_option(*command, words->host, "Connect to this agent (HOST[:API_PORT])");
-  for (CLI::App* command : {list, live, again})
-    command->add_flag("--peers", words->peers, "Show each peer's progress and bytes transferred");
-  for (CLI::App* command : {list, live}) add_output_option(*command, invocation);
-  for (CLI::App* command : {live, record}) {
-    command->add_option("--every", words->every, "Set the interval between samples, in seconds")
-        ->check(CLI::Range(0.05, 3600.0))
-        ->capture_default_str();
-    command->add_option("--count", words->count, "Exit after this many samples");
-  }
-  again->add_option("file", words->file, "File written by `kraken swarm record`")->required()->check(CLI::ExistingFile);
-  again->add_option("--speed", words->speed, "Multiply the playback speed by this factor")
-      ->check(CLI::Range(0.01, 1000.0))
-      ->capture_default_str();
+Commands swarm_commands() {
+  return {
+      command_group("swarm", "Show an agent's peer-to-peer transfers"),
+      command<list_swarm, ListSwarmArguments>("swarm ls", "List the agent's torrents",
+                                              "Examples:\n  kraken swarm ls --peers"),
+      command<watch_swarm, WatchSwarmArguments>("swarm watch", "Watch transfers live, with rates and time remaining",
+                                                "Examples:\n  kraken swarm watch --every 0.5"),
+      command<record_swarm, RecordSwarmArguments>("swarm record", "Record transfers as one JSON line per sample",
+                                                  "Examples:\n  kraken swarm record --count 60 > pull.jsonl"),
+      command<replay_swarm, ReplaySwarmArguments>("swarm replay", "Replay a recording",
+                                                  "Examples:\n  kraken swarm replay pull.jsonl --speed 4")};
 }
 
 }  // namespace kraken::tools

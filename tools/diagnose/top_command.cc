@@ -1,15 +1,11 @@
 // kraken top: each node's rates, from the difference between two readings of its counters.
 
-#include <unistd.h>
-
-#include <CLI/CLI.hpp>
 #include <thread>
 
 #include "src/base/json_fields.h"
-#include "tools/admin_session.h"
-#include "tools/diagnose/commands.h"
+#include "tools/command.h"
 #include "tools/diagnose/problem_output.h"
-#include "tools/output.h"
+#include "tools/status_session.h"
 
 namespace kraken::tools {
 namespace {
@@ -18,8 +14,15 @@ using json = nlohmann::ordered_json;
 
 struct TopArguments {
   std::string host;
-  unsigned interval_seconds = 2;
+  std::chrono::seconds interval{2};
   bool once = false;
+
+  void declare(Options& options) {
+    options.host(host);
+    options.add("--interval", interval, "Measure over this many seconds").range(1, 3600).shows_default();
+    options.add("--once", once, "Print one measurement and exit");
+    options.output();
+  }
 };
 
 struct TopColumn {
@@ -67,39 +70,39 @@ json rates_of(const admin::NodeStatus& node, const std::vector<admin::NodeStatus
   return row;
 }
 
-void print_rates(const json& rates, const admin::ClusterStatus& status) {
-  std::vector<std::vector<std::string>> rows{{"NODE"}};
+std::string rates_text(const json& rates, const admin::ClusterStatus& status) {
+  Rows rows{{"NODE"}};
   for (const TopColumn& column : kTopColumns) rows.back().emplace_back(column.heading);
   for (const json& node : rates) {
     rows.push_back({node.value("node", "")});
     for (const TopColumn& column : kTopColumns)
       rows.back().push_back(node[column.field].is_null() ? "-" : column.format(node[column.field]));
   }
-  fmt::print("{}  {}\n{}", to_rfc3339(system_clock().wall()), status.health.text, format_table(rows));
-  for (const admin::Problem& problem : status.problems) print_problem(problem);
+  return fmt::format("{}  {}\n{}{}", to_rfc3339(system_clock().wall()), status.health.text, format_table(rows),
+                     problem_lines(status.problems));
 }
 
-int show_top(const TopArguments& arguments, Output output) {
-  AdminSession cluster(arguments.host);
+Outcome show_top(const TopArguments& arguments, Printer& out) {
+  StatusSession cluster(arguments.host);
   auto earlier = cluster.status();
-  if (!earlier) return report(earlier.error());
-  const bool redraws = !arguments.once && ::isatty(STDOUT_FILENO) != 0 && std::getenv("NO_COLOR") == nullptr;
+  if (!earlier) return failure(earlier.error());
+  const bool redraws = !arguments.once && std::getenv("NO_COLOR") == nullptr;
   do {
-    std::this_thread::sleep_for(std::chrono::seconds(arguments.interval_seconds));
+    std::this_thread::sleep_for(arguments.interval);
     auto status = cluster.status();
     if (!status) {
-      if (const int code = report(status.error()); arguments.once) return code;
+      if (arguments.once) return failure(status.error());
+      report(status.error());
       continue;
     }
     json rates = json::array();
     for (const admin::NodeStatus& node : status->nodes) rates.push_back(rates_of(node, earlier->nodes));
-    if (output == Output::kJson) {
-      fmt::print(
-          "{}\n",
-          cluster.document("top", {{"nodes", rates}, {"problems", json_fields::encode(status->problems)}}).dump());
+    const json result{{"nodes", rates}, {"problems", json_fields::encode(status->problems)}};
+    const Value shown = cluster.document("top", result, rates_text(rates, *status), -1);
+    if (redraws) {
+      out.redraw(shown);
     } else {
-      if (redraws) clear_screen();
-      print_rates(rates, *status);
+      out.emit(shown);
     }
     flush_output();
     earlier = std::move(status);
@@ -109,23 +112,13 @@ int show_top(const TopArguments& arguments, Output output) {
 
 }  // namespace
 
-void add_top(CLI::App& app, Invocation& invocation) {
-  auto arguments = std::make_shared<TopArguments>();
-  CLI::App* command =
-      add_command(app, "top", "Show each node's request rates, throughput, CPU and disk latency", kMonitorGroup);
-  add_host_option(*command, arguments->host);
-  command->add_option("--interval", arguments->interval_seconds, "Measure over this many seconds")
-      ->check(CLI::Range(1, 3600))
-      ->capture_default_str();
-  command->add_flag("--once", arguments->once, "Print one measurement and exit");
-  add_output_option(*command, invocation);
-  command->footer(
-      "Example:\n  kraken top --once\n\nRECEIVED counts uploads and replicas, SEEDED the pieces sent to agents, and "
-      "SYNC is the mean\n"
-      "time of a Raft log sync. Traffic between agents is not included.\nExits with 4 if no node is reachable.");
-  command->callback([&invocation, arguments] {
-    invocation.run = [&invocation, arguments] { return show_top(*arguments, invocation.output); };
-  });
+Commands top_commands() {
+  return {command<show_top, TopArguments>(
+      "top", "Show each node's request rates, throughput, CPU and disk latency",
+      "Example:\n  kraken top --once\n\n"
+      "RECEIVED counts uploads and replicas, SEEDED the pieces sent to agents, and SYNC is the mean\n"
+      "time of a Raft log sync. Traffic between agents is not included.\n"
+      "Exits with 4 if no node is reachable.")};
 }
 
 }  // namespace kraken::tools

@@ -2,13 +2,12 @@
 
 #include <fcntl.h>
 
-#include <CLI/CLI.hpp>
 #include <fstream>
 #include <map>
 
 #include "src/base/file.h"
+#include "tools/command.h"
 #include "tools/confirm.h"
-#include "tools/diagnose/commands.h"
 
 namespace kraken::tools {
 namespace {
@@ -31,6 +30,24 @@ constexpr KernelSetting kKernelSettings[] = {
 /// Both files are in sysctl.conf format. Only the first is read at boot.
 constexpr const char* kTunedFile = "etc/sysctl.d/60-kraken.conf";
 constexpr const char* kUndoFile = "etc/sysctl.d/60-kraken.undo";
+
+struct TuneArguments {
+  std::string root = "/";
+
+  void declare(Options& options) {
+    options.add("--root", root, arg::kExistingDirectory, "Find the host's /proc and /etc under this directory");
+  }
+};
+
+struct ApplyTuningArguments : TuneArguments {
+  bool yes = false, dry_run = false;
+
+  void declare(Options& options) {
+    TuneArguments::declare(options);
+    options.add("--yes", yes, "Do not ask for confirmation");
+    options.add("--dry-run", dry_run, "Show the changes without making them");
+  }
+};
 
 struct Tuner {
   using Values = std::map<std::string, long>;
@@ -63,27 +80,22 @@ struct Tuner {
   /// Prints the settings that this kernel has, and returns the present values of those to change.
   Values survey() const {
     Values to_change;
-    std::vector<std::vector<std::string>> rows{{"SETTING", "NOW", "WANTED", "WHY"}};
+    Rows rows{{"SETTING", "NOW", "WANTED", "WHY"}};
     for (const auto& [name, wanted, why] : kKernelSettings) {
       long now = 0;
       if (!(std::ifstream(path_of(name)) >> now)) continue;
       if (wanted == 0 ? now != 0 : now < wanted) to_change[name] = now;
       rows.push_back({name, std::to_string(now), to_change.contains(name) ? std::to_string(wanted) : "ok", why});
     }
-    fmt::print("{}Settings to change: {}\n", format_table(rows), to_change.size());
+    out.print("{}Settings to change: {}\n", format_table(rows), to_change.size());
     flush_output();
     return to_change;
   }
 
-  Result<> show() const {
-    survey();
-    return {};
-  }
-
-  Result<> apply() const {
+  Result<> apply(const ApplyTuningArguments& arguments) const {
     const Values to_change = survey();
-    if (to_change.empty() || dry_run) return {};
-    if (!yes && !confirm("Change these settings?").value_or(false))
+    if (to_change.empty() || arguments.dry_run) return {};
+    if (!arguments.yes && !confirm("Change these settings?").value_or(false))
       return fail(Code::kConflict, "nothing was changed; confirm at a terminal, or pass --yes");
     Values originals = load(kUndoFile);
     originals.insert(to_change.begin(), to_change.end());  // those of an earlier run stay
@@ -94,9 +106,9 @@ struct Tuner {
       if (originals.contains(name)) tuned[name] = wanted;
     }
     KR_CHECK(save(kTunedFile, tuned));
-    fmt::print("Applied, and saved in {}; `kraken tune undo` restores the old values\n", (root / kTunedFile).string());
+    out.print("Applied, and saved in {}; `kraken tune undo` restores the old values\n", (root / kTunedFile).string());
     if (to_change.contains("net.core.somaxconn"))
-      fmt::print("The longer accept queue takes effect when Kraken restarts\n");
+      out.print("The longer accept queue takes effect when Kraken restarts\n");
     return {};
   }
 
@@ -108,42 +120,39 @@ struct Tuner {
     for (const char* name : {kTunedFile, kUndoFile})
       if (std::filesystem::remove(root / name, ec); ec)
         return fail_errno(ec.value(), "remove " + (root / name).string());
-    fmt::print("Settings restored: {}\n", originals.size());
+    out.print("Settings restored: {}\n", originals.size());
     return {};
   }
 
-  std::filesystem::path root = "/";
-  bool yes = false;
-  bool dry_run = false;
+  std::filesystem::path root;
+  Printer& out;
 };
+
+Outcome show_tuning(const TuneArguments& arguments, Printer& out) {
+  Tuner{arguments.root, out}.survey();
+  return kExitOk;
+}
+
+Outcome apply_tuning(const ApplyTuningArguments& arguments, Printer& out) {
+  return outcome_of(Tuner{arguments.root, out}.apply(arguments));
+}
+
+Outcome undo_tuning(const TuneArguments& arguments, Printer& out) {
+  return outcome_of(Tuner{arguments.root, out}.undo());
+}
 
 }  // namespace
 
-void add_tune(CLI::App& app, Invocation& invocation) {
-  CLI::App* parent =
-      add_command(app, "tune", "Adjust this host's kernel network settings for a large fleet", kMonitorGroup);
-  parent->require_subcommand(1);
-  auto tuner = std::make_shared<Tuner>();
-  const auto add = [&](const char* name, const char* help, Result<> (Tuner::*verb)() const, const char* footer) {
-    CLI::App* command = add_command(*parent, name, help);
-    command->add_option("--root", tuner->root, "Find the host's /proc and /etc under this directory")
-        ->check(CLI::ExistingDirectory);
-    command->footer(footer);
-    command->callback([&invocation, tuner, verb] {
-      invocation.run = [tuner, verb] {
-        const auto done = std::invoke(verb, *tuner);
-        return done ? int{kExitOk} : report(done.error());
-      };
-    });
-    return command;
-  };
-  add("show", "Compare the settings with the recommended values", &Tuner::show, "Example:\n  kraken tune show");
-  CLI::App* apply = add("apply", "Apply the recommended values now and at boot", &Tuner::apply,
-                        "Example:\n  sudo kraken tune apply\n\nNever lowers a limit. Exits with 1 if the change is not "
-                        "confirmed or fails.");
-  apply->add_flag("--yes", tuner->yes, "Do not ask for confirmation");
-  apply->add_flag("--dry-run", tuner->dry_run, "Show the changes without making them");
-  add("undo", "Restore the values from before `apply`", &Tuner::undo, "Example:\n  sudo kraken tune undo");
+Commands tune_commands() {
+  return {command_group("tune", "Adjust this host's kernel network settings for a large fleet"),
+          command<show_tuning, TuneArguments>("tune show", "Compare the settings with the recommended values",
+                                              "Example:\n  kraken tune show"),
+          command<apply_tuning, ApplyTuningArguments>(
+              "tune apply", "Apply the recommended values now and at boot",
+              "Example:\n  sudo kraken tune apply\n\n"
+              "Never lowers a limit. Exits with 1 if the change is not confirmed or fails."),
+          command<undo_tuning, TuneArguments>("tune undo", "Restore the values from before `apply`",
+                                              "Example:\n  sudo kraken tune undo")};
 }
 
 }  // namespace kraken::tools

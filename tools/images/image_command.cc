@@ -1,18 +1,19 @@
 // kraken push and kraken pull: a directory or an OCI image layout to a registry and back (tools/client).
 
-#include <CLI/CLI.hpp>
 #include <map>
-#include <nlohmann/json.hpp>
 
+#include "src/api/messages/swarm.h"
+#include "src/api/uber.h"
+#include "src/net/program.h"
+#include "src/registry/hub/names.h"
+#include "src/registry/oci/mirror_request.h"
+#include "tools/access/docker_credentials.h"
+#include "tools/admin_session.h"
+#include "tools/asked.h"
+#include "tools/caller.h"
 #include "tools/client/archive.h"
 #include "tools/client/directory.h"
 #include "tools/client/layout.h"
-#include "src/registry/hub/names.h"
-#include "src/net/program.h"
-#include "src/registry/oci/mirror_request.h"
-#include "tools/access/docker_credentials.h"
-#include "tools/asked.h"
-#include "tools/caller.h"
 #include "tools/command.h"
 #include "tools/image_names.h"
 #include "tools/images/progress.h"
@@ -21,8 +22,6 @@
 
 namespace kraken::tools {
 namespace {
-
-using json = nlohmann::ordered_json;
 
 constexpr Duration kResponseTimeout = std::chrono::minutes(15);
 
@@ -50,16 +49,20 @@ std::uint16_t port_of(const Target& registry, const std::string& repository, std
   return may_be_https && !Caller().accepts({host, usual}, std::chrono::seconds(2)) ? kHttpsPort : usual;
 }
 
-/// "127.0.0.1:15000/library/app:v1" or "...@sha256:<hex>", perhaps after a scheme; the tag is `latest` where none is given. Where
-/// `host` (of --host) is given no host stands before the repository; "/library/app:v1" has one that is to be found.
-Result<ImageName> parse_image(std::string_view written, const std::string& host, Asked asked, bool may_be_model) {
-  const std::uint16_t default_port = asked == Asked::kPush ? Ports().proxy : Ports().agent;
+/// "127.0.0.1:15000/library/app:v1" or "...@sha256:<hex>", perhaps after a scheme; the tag is `latest` where none is
+/// given. Where `host` (of --host) is given no host stands before the repository; "/library/app:v1" has one that is to
+/// be found.
+Result<ImageName> parse_image(std::string_view written, const std::string& host, ServerKind asked, bool may_be_model) {
+  const std::uint16_t default_port = asked == ServerKind::kPush ? Ports().proxy : Ports().agent;
   const client::Scheme scheme = client::take_scheme(written);
   const std::string text(written);
   const std::size_t slash = host.empty() ? text.find('/') : text.starts_with("/") ? 0 : std::string::npos;
-  if ((slash == std::string::npos && host.empty()) || (scheme != client::Scheme::kAny && (slash == 0 || !host.empty()))) {
-    return fail(Code::kInvalidArgument, "the image must be HOST/REPOSITORY:TAG, for example 127.0.0.1:{}/library/app:v1, or with --host REPOSITORY:TAG",
-                default_port);
+  if ((slash == std::string::npos && host.empty()) ||
+      (scheme != client::Scheme::kAny && (slash == 0 || !host.empty()))) {
+    return fail(
+        Code::kInvalidArgument,
+        "the image must be HOST/REPOSITORY:TAG, for example 127.0.0.1:{}/library/app:v1, or with --host REPOSITORY:TAG",
+        default_port);
   }
   ImageName name;
   if (slash == 0 || !host.empty()) {
@@ -98,36 +101,89 @@ Progress::Look agents_word(const Target& registry) {
   const auto caller = std::make_shared<Caller>();
   caller->use(registry.scheme);
   return [host = registry.host, caller, answers = true](const std::string& blob) mutable -> Progress::Seen {
+    const auto digest = Digest::parse(blob);
+    if (!answers || !digest) return {};
+    const auto sample = call_process(*caller, Target{host, Ports().agent_api}, api::kAgentApi.swarm({*digest}),
+                                     std::chrono::seconds(2));
+    answers = sample.has_value();
     if (!answers) return {};
-    try {
-      const json said = json::parse(
-          caller->get(host, Ports().agent_api, "/x/swarm?digest=" + blob, std::chrono::seconds(2)).value_or(""));
-      for (const json& torrent : said.at("torrents")) {
-        if (torrent.at("digest") != blob) continue;
-        const double from_peers = torrent.at("bytes_from_peers");
-        const double all = from_peers + torrent.at("bytes_from_origins").get<double>();
-        return {.bytes = torrent.at("bytes_here"),
-                .from_peers = all > 0 ? std::optional(from_peers / all) : std::nullopt,
-                .waits_for = torrent.at("waits_for")};
-      }
-    } catch (const json::exception&) {
-      answers = false;
+    for (const agent::SwarmTorrent& torrent : sample->torrents) {
+      if (torrent.digest != blob) continue;
+      const auto from_peers = static_cast<double>(torrent.bytes_from_peers);
+      const double all = from_peers + static_cast<double>(torrent.bytes_from_origins);
+      return {.bytes = torrent.bytes_here,
+              .from_peers = all > 0 ? std::optional(from_peers / all) : std::nullopt,
+              .waits_for = torrent.waits_for};
     }
     return {};
   };
 }
 
-struct Words {
-  std::string from;
-  std::string to;
-  std::string host;
-  std::string runtime;
-  std::string directory;
-  std::string selected;
+struct PushArguments {
+  std::string from, to, host, selected;
   client::Selection selection;
   bool all = false;
-  bool overwrite = false;
-  bool no_attachments = false;
+
+  void declare(Options& options) {
+    options.add("layout", from, arg::kText, "Directory of files, OCI image layout, or archive from `docker save`")
+        .required();
+    options
+        .add("image", to, arg::kText,
+             "Destination: [http://]HOST[:15000]/REPOSITORY:TAG, or /REPOSITORY:TAG to use --host")
+        .required();
+    options
+        .add("--include", selection.include, arg::kPattern,
+             "Push only the files whose path matches this shell pattern (repeatable). Files such as .env must be named")
+        .one_at_a_time();
+    options
+        .add("--exclude", selection.exclude, arg::kPattern,
+             "Leave out the files and directories whose path or name matches this shell pattern (repeatable)")
+        .one_at_a_time();
+    options.add("--select", selected, arg::text("IMAGE"),
+                "Push the layout's or archive's image that has this tag, name or digest");
+    options
+        .add("--all", all, "Push every image of the layout under its own name; the destination is then HOST[/PREFIX]")
+        .excludes("--include")
+        .excludes("--exclude")
+        .excludes("--select");
+    options.host(host, "Push to this registry (HOST[:PORT]) if the image has no host");
+  }
+};
+
+struct PullArguments {
+  std::string from, to, host, runtime, directory;
+  client::Selection selection;
+  bool overwrite = false, no_attachments = false;
+
+  void declare(Options& options) {
+    options
+        .add("image", from, arg::kText,
+             "Source: [http://]HOST[:16000]/REPOSITORY:TAG or @DIGEST; omit HOST to use --host")
+        .required();
+    options.add("layout", to, arg::kText, "Layout directory to create or add to; required without --to or --load");
+    options
+        .add("--load", runtime, arg::choice("NAME", "docker,podman"),
+             "Load the image into this runtime, named without its registry")
+        .excludes("layout");
+    options.add("--to", directory, arg::kDirectory, "Write the artifact's files to this directory")
+        .excludes("layout")
+        .excludes("--load");
+    options
+        .add("--include", selection.include, arg::kPattern,
+             "Pull only the files whose path matches this shell pattern (repeatable)")
+        .needs("--to")
+        .one_at_a_time();
+    options
+        .add("--exclude", selection.exclude, arg::kPattern,
+             "Leave out the files and directories whose path or name matches this shell pattern (repeatable)")
+        .needs("--to")
+        .one_at_a_time();
+    options.add("--no-attachments", no_attachments, "Leave signatures and other referrers out of the layout");
+    options.add("--overwrite", overwrite, "Also replace files, or a layout's tag, that no earlier pull wrote")
+        .excludes("--load");
+    options.host(host, "Pull from this agent or node (HOST[:PORT]) if the image has no host");
+    options.refuse_if([this] { return to.empty() && directory.empty() && runtime.empty(); }, "layout is required");
+  }
 };
 
 bool is_plain_directory(const std::string& path) {
@@ -135,64 +191,65 @@ bool is_plain_directory(const std::string& path) {
   return std::filesystem::is_directory(path, absent) && !client::is_layout(path);
 }
 
-Result<Digest> pull_files(const client::Transfer& transfer, const ImageName& image, const Words& words) {
+Result<Digest> pull_files(const client::Transfer& transfer, const ImageName& image, const PullArguments& arguments) {
   client::Registry& registry = transfer.registry;
   const auto head = [&](const std::string& path) {
     return registry.run(registry.call(registry.request(http::Method::kHead, path), path));
   };
   // Only the hub's API passes on the letter case, which some mirrors require.
   if (image.spelling != image.repository.str()) std::ignore = head("/" + image.spelling + "/resolve/main/config.json");
-  const auto pulled = client::pull_directory(transfer, image.reference, words.selection, words.overwrite);
+  const auto pulled = client::pull_directory(transfer, image.reference, arguments.selection, arguments.overwrite);
   if (pulled || image.has_reference || pulled.error().code != Code::kNotFound || head("manifests/latest") ||
       !head("manifests/main"))
     return pulled;
-  return client::pull_directory(transfer, "main", words.selection, words.overwrite);
+  return client::pull_directory(transfer, "main", arguments.selection, arguments.overwrite);
 }
 
-Result<Digest> push(const ImageName& image, const Words& words) {
-  if (::access(words.from.c_str(), R_OK) != 0) return fail_errno(errno, "read " + words.from);
-  const bool is_image = !is_plain_directory(words.from);
-  if (is_image && !words.selection.is_everything())
+Result<Digest> push(const ImageName& image, const PushArguments& arguments) {
+  if (::access(arguments.from.c_str(), R_OK) != 0) return fail_errno(errno, "read " + arguments.from);
+  const bool is_image = !is_plain_directory(arguments.from);
+  if (is_image && !arguments.selection.is_everything())
     return fail(Code::kInvalidArgument, "--include and --exclude do not apply to an image");
-  if (!is_image && !words.selected.empty()) return fail(Code::kInvalidArgument, "--select applies only to a layout or an archive");
-  const auto push_image = client::is_layout(words.from) ? client::push_layout : client::push_archive;
+  if (!is_image && !arguments.selected.empty())
+    return fail(Code::kInvalidArgument, "--select applies only to a layout or an archive");
+  const auto push_image = client::is_layout(arguments.from) ? client::push_layout : client::push_archive;
   KR_TRY(const auto registry,
          connect_registry(image.registry, image.repository, net::Servers::kNamed, kResponseTimeout));
   Progress progress("push");
-  const client::Transfer transfer{*registry, progress, words.from};
-  KR_TRY(const Digest digest, is_image ? push_image(transfer, image.reference, words.selected)
-                                       : client::push_directory(transfer, image.reference, words.selection));
+  const client::Transfer transfer{*registry, progress, arguments.from};
+  KR_TRY(const Digest digest, is_image ? push_image(transfer, image.reference, arguments.selected)
+                                       : client::push_directory(transfer, image.reference, arguments.selection));
   progress.finish();
   return digest;
 }
 
-Result<client::Pulled> pull_from(const Repository& source, const ImageName& image, const Words& words) {
-  const bool is_layout = words.directory.empty();
+Result<client::Pulled> pull_from(const Repository& source, const ImageName& image, const PullArguments& arguments) {
+  const bool is_layout = arguments.directory.empty();
   KR_TRY(const auto registry, connect_registry(image.registry, source, net::Servers::kNamedOrAgents, kResponseTimeout));
   Progress progress("pull", agents_word(image.registry));
-  const client::Transfer transfer{*registry, progress, is_layout ? words.to : words.directory};
+  const client::Transfer transfer{*registry, progress, is_layout ? arguments.to : arguments.directory};
   client::Pulled pulled{};
   if (is_layout) {
-    const client::LayoutPull options{.with_attachments = !words.no_attachments, .overwrites = words.overwrite};
+    const client::LayoutPull options{.with_attachments = !arguments.no_attachments, .overwrites = arguments.overwrite};
     KR_TRY(pulled, client::pull_layout(transfer, image.repository, image.reference, options));
   } else {
-    KR_TRY(pulled.digest, pull_files(transfer, image, words));
+    KR_TRY(pulled.digest, pull_files(transfer, image, arguments));
   }
   progress.finish();
   return pulled;
 }
 
 /// A name that begins with a host is a repository of the cluster, or else an image of that mirrored registry.
-Result<client::Pulled> pull(const ImageName& image, const Words& words) {
+Result<client::Pulled> pull(const ImageName& image, const PullArguments& arguments) {
   // A user who may read only the mirror is not told whether the cluster has such a repository.
   const auto is_absent = [](const Result<client::Pulled>& result) {
     return !result && (result.error().code == Code::kNotFound || result.error().code == Code::kDenied);
   };
-  const auto pulled = pull_from(image.repository, image, words);
+  const auto pulled = pull_from(image.repository, image, arguments);
   if (!is_absent(pulled) || image.upstream.empty()) return pulled;
   const std::string path = image.repository.str().substr(image.upstream.size());
   const auto source = Repository::parse(registry::mirror_path(image.upstream, true) + path);
-  const auto mirrored = source ? pull_from(*source, image, words) : pulled;
+  const auto mirrored = source ? pull_from(*source, image, arguments) : pulled;
   return mirrored || mirrored.error().code != Code::kNotFound ? mirrored : pulled;
 }
 
@@ -219,131 +276,82 @@ Result<Digest> load_image(const ImageName& image, const std::string& runtime) {
   return Digest::of(manifest);
 }
 
-/// `words.to` is a host, and perhaps a prefix for the images' own names.
-Result<> push_all(const Words& words) {
-  KR_TRY(const auto images, client::images_in(words.from));
-  const std::string prefix = words.to.substr(0, words.to.find_last_not_of('/') + 1);
+/// `arguments.to` is a host, and perhaps a prefix for the images' own names.
+Result<> push_all(const PushArguments& arguments, Printer& out) {
+  KR_TRY(const auto images, client::images_in(arguments.from));
+  const std::string prefix = arguments.to.substr(0, arguments.to.find_last_not_of('/') + 1);
   std::string_view address = prefix;
   client::take_scheme(address);
   std::vector<std::string> names;
   std::map<std::string, Digest> digests;  // by name
   for (const client::LayoutImage& one : images) {
-    if (one.repository.empty() && !address.contains('/') && words.host.empty())
+    if (one.repository.empty() && !address.contains('/') && arguments.host.empty())
       return fail(Code::kInvalidArgument,
                   "the layout has no name for {}; name a repository after the host, as in {}/team/app",
                   one.digest.str(), prefix);
     const std::string& name = names.emplace_back(prefix + (one.repository.empty() ? "" : "/" + one.repository) +
                                                  (one.tag.empty() ? "@" + one.digest.str() : ":" + one.tag));
     if (digests.emplace(name, one.digest).first->second != one.digest)
-      return fail(Code::kInvalidArgument, "nothing was pushed, because two images would be named {}; push each with --select", name);
+      return fail(Code::kInvalidArgument,
+                  "nothing was pushed, because two images would be named {}; push each with --select", name);
   }
   for (const std::string& name : names) {
     const Digest& digest = digests.at(name);
-    KR_TRY(const ImageName image, parse_image(name, words.host, Asked::kPush, false));
+    KR_TRY(const ImageName image, parse_image(name, arguments.host, ServerKind::kPush, false));
     KR_TRY(const auto registry,
            connect_registry(image.registry, image.repository, net::Servers::kNamed, kResponseTimeout));
     Progress progress("push");
-    KR_CHECK(client::push_layout_image({*registry, progress, words.from}, digest, image.reference));
+    KR_CHECK(client::push_layout_image({*registry, progress, arguments.from}, digest, image.reference));
     progress.finish();
-    fmt::print("{} {}\n", digest.str(), name);
+    out.print("{} {}\n", digest.str(), name);
   }
   return {};
 }
 
-int told(const Result<Digest>& digest, const char* what) {
-  if (!digest) return report(digest.error(), what);
-  fmt::print("{}\n", digest->str());
-  return kExitOk;
+Outcome digest_outcome(const Result<Digest>& digest, std::string_view what) {
+  if (!digest) return failure(digest.error(), what);
+  return Value{digest->str() + "\n"};
 }
 
-int told_with_attachments(const Result<client::Pulled>& pulled) {
-  if (!pulled) return report(pulled.error(), "pull");
-  fmt::print("{}\n", pulled->digest.str());
-  if (!pulled->attachments) return kExitOk;
-  report(*pulled->attachments, "the layout has the image, but may lack its signatures and other attachments; pull it again, or pass --no-attachments");
-  return kExitPartial;
+Outcome push_content(const PushArguments& arguments, Printer& out) {
+  if (arguments.all) return outcome_of(push_all(arguments, out), "push");
+  const auto image = parse_image(arguments.to, arguments.host, ServerKind::kPush, is_plain_directory(arguments.from));
+  if (!image) return refused(image.error());
+  return digest_outcome(push(*image, arguments), "push");
+}
+
+Outcome pull_content(const PullArguments& arguments) {
+  const auto image = parse_image(arguments.from, arguments.host, ServerKind::kPull, !arguments.directory.empty());
+  if (!image) return refused(image.error());
+  if (!arguments.runtime.empty()) return digest_outcome(load_image(*image, arguments.runtime), "pull");
+  const auto pulled = pull(*image, arguments);
+  if (!pulled) return failure(pulled.error(), "pull");
+  Value digest{pulled->digest.str() + "\n"};
+  if (!pulled->attachments) return digest;
+  return failure(*pulled->attachments,
+                 "the layout has the image, but may lack its signatures and other attachments; pull it again, or pass "
+                 "--no-attachments")
+      .after(digest)
+      .exits_with(kExitPartial);
 }
 
 }  // namespace
 
-void add_push(CLI::App& app, Invocation& invocation) {
-  auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(app, "push", "Push a directory, a model or an image to a registry", kContentGroup);
-  command->add_option("layout", words->from, "Directory of files, OCI image layout, or archive from `docker save`")
-      ->required();
-  command->add_option("image", words->to, "Destination: [http://]HOST[:15000]/REPOSITORY:TAG, or /REPOSITORY:TAG to use --host")
-      ->required();
-  command
-      ->add_option("--include", words->selection.include,
-                   "Push only the files whose path matches this shell pattern (repeatable). Files such as .env must be named")
-      ->allow_extra_args(false);
-  command
-      ->add_option("--exclude", words->selection.exclude,
-                   "Leave out the files and directories whose path or name matches this shell pattern (repeatable)")
-      ->allow_extra_args(false);
-  command->add_option("--select", words->selected, "Push the layout's or archive's image that has this tag, name or digest")->type_name("IMAGE");
-  command->add_flag("--all", words->all,
-                    "Push every image of the layout under its own name; the destination is then HOST[/PREFIX]")
-      ->excludes("--select", "--include", "--exclude");
-  add_host_option(*command, words->host, "Push to this registry (HOST[:PORT]) if the image has no host");
-  command->footer(
-      "Example:\n  skopeo copy docker://debian:12 oci:debian\n  kraken push debian 127.0.0.1/library/debian:12\n  "
-      "kraken push debian /library/debian:12\n  kraken push ./checkpoint /models/team/ranker:main\n\nPrints the "
-      "manifest's digest. Refuses a directory with files that usually hold secrets.");
-  command->callback([&invocation, words] {
-    invocation.run = [words] {
-      if (words->all) {
-        const auto pushed = push_all(*words);
-        return pushed ? int{kExitOk} : report(pushed.error(), "push");
-      }
-      auto image = parse_image(words->to, words->host, Asked::kPush, is_plain_directory(words->from));
-      if (!image) return refused(image.error());
-      return told(push(*image, *words), "push");
-    };
-  });
-}
-
-void add_pull(CLI::App& app, Invocation& invocation) {
-  auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(app, "pull", "Pull and verify a directory, a model or an image", kContentGroup);
-  command->add_option("image", words->from, "Source: [http://]HOST[:16000]/REPOSITORY:TAG or @DIGEST; omit HOST to use --host")
-      ->required();
-  CLI::Option* layout =
-      command->add_option("layout", words->to, "Layout directory to create or add to; required without --to or --load");
-  CLI::Option* load =
-      command->add_option("--load", words->runtime, "Load the image into this runtime, named without its registry")
-          ->check(CLI::IsMember({"docker", "podman"}))
-          ->excludes(layout);
-  CLI::Option* to = command->add_option("--to", words->directory, "Write the artifact's files to this directory")->type_name("DIR")
-                        ->excludes(layout)
-                        ->excludes(load);
-  command
-      ->add_option("--include", words->selection.include,
-                   "Pull only the files whose path matches this shell pattern (repeatable)")
-      ->allow_extra_args(false)
-      ->needs(to);
-  command
-      ->add_option("--exclude", words->selection.exclude,
-                   "Leave out the files and directories whose path or name matches this shell pattern (repeatable)")
-      ->allow_extra_args(false)
-      ->needs(to);
-  command->add_flag("--no-attachments", words->no_attachments,
-                    "Leave signatures and other referrers out of the layout");
-  command->add_flag("--overwrite", words->overwrite, "Also replace files, or a layout's tag, that no earlier pull wrote")->excludes(load);
-  add_host_option(*command, words->host, "Pull from this agent or node (HOST[:PORT]) if the image has no host");
-  command->footer(
-      "Example:\n  kraken pull localhost/library/debian:12 /tmp/debian\n  kraken pull /library/debian:12 /tmp/debian\n "
-      " kraken pull /models/team/ranker:main --to ranker --include '*.safetensors'\n\nPrints the manifest's digest. "
-      "Intact files are skipped, and interrupted ones are resumed.\nExits with 8 if a layout may lack attachments.");
-  command->callback([&invocation, words] {
-    if (words->to.empty() && words->directory.empty() && words->runtime.empty()) throw CLI::RequiredError("layout");
-    invocation.run = [words] {
-      auto image = parse_image(words->from, words->host, Asked::kPull, !words->directory.empty());
-      if (!image) return refused(image.error());
-      if (!words->runtime.empty()) return told(load_image(*image, words->runtime), "pull");
-      return told_with_attachments(pull(*image, *words));
-    };
-  });
+Commands transfer_commands() {
+  return {command<push_content, PushArguments>(
+              "push", "Push a directory, a model or an image to a registry",
+              "Example:\n  skopeo copy docker://debian:12 oci:debian\n"
+              "  kraken push debian 127.0.0.1/library/debian:12\n"
+              "  kraken push debian /library/debian:12\n"
+              "  kraken push ./checkpoint /models/team/ranker:main\n\n"
+              "Prints the manifest's digest. Refuses a directory with files that usually hold secrets."),
+          command<pull_content, PullArguments>(
+              "pull", "Pull and verify a directory, a model or an image",
+              "Example:\n  kraken pull localhost/library/debian:12 /tmp/debian\n"
+              "  kraken pull /library/debian:12 /tmp/debian\n"
+              "  kraken pull /models/team/ranker:main --to ranker --include '*.safetensors'\n\n"
+              "Prints the manifest's digest. Intact files are skipped, and interrupted ones are resumed.\n"
+              "Exits with 8 if a layout may lack attachments.")};
 }
 
 }  // namespace kraken::tools

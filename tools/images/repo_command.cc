@@ -1,9 +1,7 @@
 // kraken repo: a repository as a whole, and what was deleted from it by mistake.
 
-#include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
-
 #include "src/api/teams.h"
+#include "src/base/json_fields.h"
 #include "src/core/names.h"
 #include "tools/admin_session.h"
 #include "tools/command.h"
@@ -14,112 +12,102 @@
 namespace kraken::tools {
 namespace {
 
-using json = nlohmann::ordered_json;
+constexpr Duration kRepositoryTimeout = std::chrono::minutes(5);
 
-struct Words {
+struct RepositoryArguments {
   std::string name;
-  bool yes = false;
+
+  void declare(Options& options) {
+    options.add("name", name, arg::kImage, "Repository name, such as team/app").required();
+  }
 };
 
-Result<json> remove_all(const AdminSession& cluster, const std::string& name) {
-  json counts;
-  const auto take = [&counts](const json& line) {
-    for (const char* key : {"manifests", "tags", "left"}) counts[key] = line.value(key, 0);
-  };
-  KR_CHECK(follow_job(cluster, api::kRepositories.remove({name}), "more", take));
-  return counts;
+struct RemoveRepositoryArguments : RepositoryArguments {
+  bool yes = false;
+
+  void declare(Options& options) {
+    RepositoryArguments::declare(options);
+    options.add("--yes", yes, "Skip the confirmation prompt");
+  }
+};
+
+struct UndeleteArguments {
+  std::string name;
+
+  void declare(Options& options) {
+    options
+        .add("name", name, arg::kImage, "Tag (team/app:v1), or manifest (team/app@sha256:...) to restore with its tags")
+        .required();
+  }
+};
+
+struct RemovedCounts {
+  std::uint64_t manifests = 0, tags = 0, left = 0;
+  void fields(this auto& s, auto each) { KR_ADDED(manifests, tags, left) }
+};
+
+Result<RemovedCounts> remove_all_images(const AdminSession& cluster, const std::string& name) {
+  KR_TRY(const std::string totals,
+         follow_job(cluster, api::kRepositories.remove({name}), "more", [](const std::string&) {}));
+  return parse_message<RemovedCounts>(totals);
 }
 
-int remove(const Words& words, const AdminSession& cluster) {
-  const std::string what = "repo rm " + words.name;
-  if (const auto name = Repository::parse(words.name); !name) return report(name.error(), what);
-  if (!words.yes) {
-    const auto content = cluster.call(api::kRepositories.show({words.name}));
-    if (!content) return report(content.error(), what);
+Outcome remove_repository(const RemoveRepositoryArguments& arguments, AdminSession& cluster) {
+  cluster.timeout = kRepositoryTimeout;
+  const std::string what = "repo rm " + arguments.name;
+  if (const auto name = Repository::parse(arguments.name); !name) return failure(name.error(), what);
+  if (!arguments.yes) {
+    const auto content = cluster.call(api::kRepositories.show({arguments.name}));
+    if (!content) return failure(content.error(), what);
     const auto answer = confirm(fmt::format("{} has {} tags and {} untagged manifests. Delete all?",
-                                            with_pod_names(words.name), content->tags, content->untagged));
-    if (!answer) return report(answer.error(), what);
-    if (!*answer) return report(Error{Code::kConflict, "nothing was deleted"});
+                                            pod_name(arguments.name), content->tags, content->untagged));
+    if (!answer) return failure(answer.error(), what);
+    if (!*answer) return failure({Code::kConflict, "nothing was deleted"});
   }
-  const auto removed = remove_all(cluster, words.name);
-  if (!removed) return report(removed.error(), what);
-  if (cluster.output == Output::kJson) {
-    fmt::print("{}\n", removed->dump(2));
-  } else {
-    fmt::print(
-        "{}: {} manifests deleted, with {} tags. Garbage collection frees the space later; `kraken gc free` does "
-        "so now.\n",
-        with_pod_names(words.name), removed->value("manifests", 0), removed->value("tags", 0));
-  }
-  const int left = removed->value("left", 0);
-  if (left == 0) return kExitOk;
-  return report(
-      Error{Code::kDenied,
-            fmt::format("{} manifests were kept because they, or an index that references them, have protected tags",
-                        left)},
-      what);
+  const auto removed = remove_all_images(cluster, arguments.name);
+  if (!removed) return failure(removed.error(), what);
+  Value counts = value_of(*removed, fmt::format("{}: {} manifests deleted, with {} tags. Garbage collection frees the "
+                                                "space later; `kraken gc free` does so now.\n",
+                                                pod_name(arguments.name), removed->manifests, removed->tags));
+  if (removed->left == 0) return counts;
+  const std::string kept = fmt::format(
+      "{} manifests were kept because they, or an index that references them, have protected tags", removed->left);
+  return failure({Code::kDenied, kept}, what).after(counts);
 }
 
-int show_deleted(const Words& words, const AdminSession& cluster) {
-  const auto deleted = cluster.call(api::kRepositories.deleted({words.name}));
-  if (!deleted) return report(deleted.error(), "repo deleted " + words.name);
-  if (cluster.output == Output::kJson) {
-    fmt::print("{}\n", message_text(*deleted, 2));
-    return kExitOk;
-  }
+Outcome show_deleted(const RepositoryArguments& arguments, AdminSession& cluster) {
+  cluster.timeout = kRepositoryTimeout;
+  const auto deleted = cluster.call(api::kRepositories.deleted({arguments.name}));
+  if (!deleted) return failure(deleted.error(), "repo deleted " + arguments.name);
+  const std::string name = pod_name(arguments.name);
+  std::string text = deleted->tags.empty() ? name + " has no recently deleted tags.\n" : "";
   for (const auto& one : deleted->tags)
-    fmt::print("{}:{} ({}), deleted {} ago\n", with_pod_names(words.name), one.tag, one.manifest,
-               human_duration(one.deleted_s));
-  if (deleted->tags.empty()) fmt::print("{} has no recently deleted tags.\n", with_pod_names(words.name));
-  return kExitOk;
+    append_to(text, "{}:{} ({}), deleted {} ago\n", name, one.tag, one.manifest, human_duration(one.deleted_s));
+  return value_of(*deleted, text);
 }
 
-int undelete(const Words& words, const AdminSession& cluster) {
-  const auto back = cluster.call(api::kRepositories.undelete({words.name}));
-  if (!back) return report(back.error(), "repo undelete " + words.name);
-  if (cluster.output == Output::kJson) {
-    fmt::print("{}\n", message_text(*back, 2));
-    return kExitOk;
-  }
-  fmt::print("Restored {}: {}{}{}\n", with_pod_names(words.name), back->manifest, back->tags.empty() ? "" : ", tagged ",
-             fmt::join(back->tags, ", "));
-  return kExitOk;
+Outcome undelete_image(const UndeleteArguments& arguments, AdminSession& cluster) {
+  cluster.timeout = kRepositoryTimeout;
+  const auto back = cluster.call(api::kRepositories.undelete({arguments.name}));
+  if (!back) return failure(back.error(), "repo undelete " + arguments.name);
+  return value_of(*back, fmt::format("Restored {}: {}{}{}\n", pod_name(arguments.name), back->manifest,
+                                     back->tags.empty() ? "" : ", tagged ", fmt::join(back->tags, ", ")));
 }
 
 }  // namespace
 
-void add_repo(CLI::App& app, Invocation& invocation) {
-  CLI::App* repo = add_command(app, "repo", "List and delete repositories, and restore deleted images", kContentGroup);
-  repo->require_subcommand(1);
-  add_repo_list(*repo, invocation);
-  auto words = std::make_shared<Words>();
-  const auto add = [&](const char* verb, const char* help, auto run) {
-    return add_admin_command(*repo, invocation, verb, help, [words, run](AdminSession& cluster) {
-      cluster.timeout = std::chrono::minutes(5);
-      return run(*words, cluster);
-    });
-  };
-  CLI::App* rm = add("rm", "Delete all tags and manifests of a repository", remove);
-  rm->add_option("name", words->name, "Repository name, such as team/app")->type_name(kImageName)->required();
-  rm->add_flag("--yes", words->yes, "Skip the confirmation prompt");
-  rm->footer(
-      "Example:\n"
-      "  kraken repo rm team/app\n\n"
-      "Images pushed during the deletion are kept. If interrupted, run the command again to resume.");
-
-  CLI::App* deleted = add("deleted", "List deleted tags that can be restored", show_deleted);
-  deleted->add_option("name", words->name, "Repository name, such as team/app")->type_name(kImageName)->required();
-  deleted->footer("Example:\n  kraken repo deleted team/app");
-
-  CLI::App* back = add("undelete", "Restore a deleted tag or manifest", undelete);
-  back->add_option("name", words->name, "Tag (team/app:v1), or manifest (team/app@sha256:...) to restore with its tags")
-      ->type_name(kImageName)
-      ->required();
-  back->footer(
-      "Examples:\n"
-      "  kraken repo undelete team/app:v1\n"
-      "  kraken repo undelete team/app@sha256:4a3f...\n\n"
-      "An image can be restored until its blobs are garbage-collected: at least `gc.hold` plus `gc.grace`.");
+Commands repository_commands() {
+  return {command<remove_repository, RemoveRepositoryArguments>(
+              "repo rm", "Delete all tags and manifests of a repository",
+              "Example:\n  kraken repo rm team/app\n\n"
+              "Images pushed during the deletion are kept. If interrupted, run the command again to resume."),
+          command<show_deleted, RepositoryArguments>("repo deleted", "List deleted tags that can be restored",
+                                                     "Example:\n  kraken repo deleted team/app"),
+          command<undelete_image, UndeleteArguments>(
+              "repo undelete", "Restore a deleted tag or manifest",
+              "Examples:\n  kraken repo undelete team/app:v1\n"
+              "  kraken repo undelete team/app@sha256:4a3f...\n\n"
+              "An image can be restored until its blobs are garbage-collected: at least `gc.hold` plus `gc.grace`.")};
 }
 
 }  // namespace kraken::tools

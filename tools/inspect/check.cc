@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <thread>
 
+#include "src/api/admin.h"
 #include "src/node/offline/inspect_check.h"
 #include "storage/kv/rocksdb/open.h"
 
@@ -10,7 +11,7 @@ namespace kraken::tools::inspect {
 namespace {
 
 Result<Json> check_one(Source& source, std::size_t shard) {
-  return source.get("/inspect/check", {{"shard", std::to_string(shard)}});
+  return source.get(api::kInspect.check, {{"shard", std::to_string(shard)}});
 }
 
 constexpr std::chrono::seconds kSettleTime{2};
@@ -41,7 +42,7 @@ Result<Json> walk_files(Source& source, const std::string& test, const std::vect
       total["truncated"] = true;
       break;
     }
-    KR_TRY(Json page, source.get("/inspect/files", {{"from", from.dump()}, {test, "true"}}));
+    KR_TRY(Json page, source.get(api::kInspect.files, {{"from", from.dump()}, {test, "true"}}));
     for (const std::string& count : counts) total[count] = total.value(count, 0UL) + page.value(count, 0UL);
     for (Json& problem : page["problems"]) problems.push_back(std::move(problem));
     from = page["next"];

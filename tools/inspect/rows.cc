@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "src/api/admin.h"
 #include "src/node/offline/inspect_requests.h"
 #include "storage/kv/rocksdb/open.h"
 #include "storage/kv/rocksdb/tables.h"
@@ -42,7 +43,7 @@ class RowReader {
   }
 
   bool more() const { return more_; }
-  int exit_code() const { return damaged_ ? kExitDamaged : kExitOk; }
+  ExitCode exit_code() const { return damaged_ ? kExitDamaged : kExitOk; }
 
  private:
   bool is_readable(kv::Family family) {
@@ -66,7 +67,7 @@ class RowReader {
   Result<> read_pages(Parameters& parameters) {
     do {
       parameters["limit"] = std::to_string(std::min<std::uint64_t>(remaining_, admin::kInspectRowsMax));
-      KR_TRY(Json page, source_.get("/inspect", parameters));
+      KR_TRY(Json page, source_.get(api::kInspect.rows, parameters));
       more_ = page.value("more", false);
       if (page["rows"].empty()) break;
       for (const Json& row : page["rows"]) each_(row);
@@ -133,49 +134,49 @@ std::string hex_text(const Json& digits) {
   return "0x" + text;
 }
 
-void print_row(const Json& row, const RowOptions& options, std::string_view separator) {
+std::string row_line(const Json& row, const RowOptions& options, std::string_view separator) {
   std::string line = options.key_hex ? hex_text(row["key_hex"]) : row["key"].get<std::string>();
   if (!options.no_value)
     line.append(separator).append(options.value_hex ? hex_text(row["value_hex"]) : row["value"].get<std::string>());
-  fmt::print("{}\n", line);
+  return line + "\n";
 }
 
 std::string_view scan_separator(const RowOptions& options) {
   return options.key_hex || options.value_hex ? " : " : "\n    ";
 }
 
-int report_failure(const Source& source, Error error) {
+Outcome read_failure(const Source& source, Error error) {
   if (error.code == Code::kCorrupt && !source.is_running())
     error.detail += "\nTo read what is intact, add --ignore-damage";
-  return report(error, "inspect");
+  return failure(error, "inspect");
 }
 
 }  // namespace
 
-int scan(Source& source, const RowOptions& options, Output output) {
+Outcome scan(Source& source, const RowOptions& options, Printer& out) {
+  // The JSON is one document, so it is bounded.
+  const bool is_collected = out.format() == Output::kJson;
+  const std::uint64_t wanted = options.limit.value_or(100);
+  const std::uint64_t limit = is_collected ? std::min<std::uint64_t>(wanted, admin::kInspectRowsMax) : wanted;
   Json rows = Json::array();
   std::string last;
-  std::uint64_t limit = options.limit.value_or(100);
-  if (output == Output::kJson) limit = std::min<std::uint64_t>(limit, admin::kInspectRowsMax);
   RowReader reader(source, options, limit, [&](const Json& row) {
     last = row["key_hex"];
-    if (output == Output::kJson) {
-      rows.push_back(row);
-    } else {
-      print_row(row, options, scan_separator(options));
-    }
+    if (is_collected) return rows.push_back(row);
+    out.emit({row_line(row, options, scan_separator(options))});
   });
   const bool is_like_ldb = options.key_hex || options.value_hex;
-  if (const auto done = reader.read({options.family}, !is_like_ldb); !done) return report_failure(source, done.error());
-  if (output == Output::kJson) {
-    fmt::print("{}\n", json_text({{"rows", std::move(rows)}, {"more", reader.more()}}, 2));
-  } else if (reader.more() && !last.empty()) {
-    fmt::print(options.key_hex ? stderr : stdout, "... more; continue with --after {}\n", last);
+  if (const auto done = reader.read({options.family}, !is_like_ldb); !done) return read_failure(source, done.error());
+  Value ending{"", json_text({{"rows", std::move(rows)}, {"more", reader.more()}}, 2)};
+  if (reader.more() && !last.empty()) {
+    const std::string more = "... more; continue with --after " + last;
+    if (options.key_hex) out.progress(more);
+    if (!options.key_hex) ending.text = more + "\n";
   }
-  return reader.exit_code();
+  return {ending, reader.exit_code()};
 }
 
-int get(Source& source, RowOptions options, const std::string& key, Output output) {
+Outcome get(Source& source, RowOptions options, const std::string& key, Printer& out) {
   const bool is_hex = key.starts_with("0x") && !key.contains(':') && !key.contains('/');
   if (is_hex) {
     options.from = key;
@@ -184,43 +185,30 @@ int get(Source& source, RowOptions options, const std::string& key, Output outpu
     options.prefix = key;
   }
   options.limit = 10;
-  if (output == Output::kJson) return scan(source, options, output);
+  if (out.format() == Output::kJson) return scan(source, options, out);
   bool found = false;
   RowReader reader(source, options, *options.limit, [&](const Json& row) {
     if (found || !(is_hex || row["key"].get<std::string>().ends_with(" " + key))) return;
     found = true;
-    if (options.value_hex) {
-      fmt::print("{}\n", hex_text(row["value_hex"]));
-    } else {
-      print_row(row, options, scan_separator(options));
-    }
+    out.emit({options.value_hex ? hex_text(row["value_hex"]) + "\n" : row_line(row, options, scan_separator(options))});
   });
-  if (const auto done = reader.read({options.family}); !done) return report(done.error(), "inspect");
-  return found ? reader.exit_code()
-               : report({Code::kNotFound, fmt::format("{} not found; list rows with `kraken inspect scan`", key)});
+  if (const auto done = reader.read({options.family}); !done) return failure(done.error(), "inspect");
+  if (found) return reader.exit_code();
+  return fail(Code::kNotFound, "{} not found; list rows with `kraken inspect scan`", key);
 }
 
-int dump(Source& source, const RowOptions& options, Output output) {
+Outcome dump(Source& source, const RowOptions& options, Printer& out) {
   std::uint64_t count = 0;
-  RowReader reader(source, options, options.limit.value_or(std::numeric_limits<std::uint64_t>::max()),
-                   [&](const Json& row) {
-                     ++count;
-                     if (options.count_only) return;
-                     if (output == Output::kJson) {
-                       fmt::print("{}\n", json_text(row, -1));
-                     } else {
-                       print_row(row, options, " ==> ");
-                     }
-                   });
+  const auto print_row = [&](const Json& row) {
+    ++count;
+    if (!options.count_only) out.emit({row_line(row, options, " ==> "), json_text(row, -1)});
+  };
+  RowReader reader(source, options, options.limit.value_or(std::numeric_limits<std::uint64_t>::max()), print_row);
   std::vector<std::string> families{options.family};
   if (options.family.empty()) families.assign(kv::kFamilyNames.begin(), kv::kFamilyNames.end());
-  if (const auto done = reader.read(families); !done) return report_failure(source, done.error());
-  if (output == Output::kJson) {
-    fmt::print("{}\n", json_text({{"schema", "kraken.inspect_dump/1"}, {"event", "result"}, {"rows", count}}, -1));
-  } else {
-    fmt::print("Keys in range: {}\n", count);
-  }
-  return reader.exit_code();
+  if (const auto done = reader.read(families); !done) return read_failure(source, done.error());
+  const Json total{{"schema", "kraken.inspect_dump/1"}, {"event", "result"}, {"rows", count}};
+  return {Value{fmt::format("Keys in range: {}\n", count), json_text(total, -1)}, reader.exit_code()};
 }
 
 }  // namespace kraken::tools::inspect

@@ -1,5 +1,5 @@
 #pragma once
-// `kraken inspect scan`, `get` and `dump`. Each returns the exit code.
+// `kraken inspect scan`, `get` and `dump`. Each emits its rows as it reads them. Threads: main.
 
 #include "tools/command.h"
 #include "tools/inspect/source.h"
@@ -15,8 +15,8 @@ struct RowOptions {
   bool no_value = false, count_only = false;
 };
 
-int scan(Source& source, const RowOptions& options, Output output);
-int get(Source& source, RowOptions options, const std::string& key, Output output);
-int dump(Source& source, const RowOptions& options, Output output);
+Outcome scan(Source& source, const RowOptions& options, Printer& out);
+Outcome get(Source& source, RowOptions options, const std::string& key, Printer& out);
+Outcome dump(Source& source, const RowOptions& options, Printer& out);
 
 }  // namespace kraken::tools::inspect

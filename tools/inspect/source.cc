@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "http/url.h"
+#include "src/api/admin.h"
 #include "src/node/offline/inspect_requests.h"
 #include "storage/blob/layout.h"
 #include "storage/kv/rocksdb/open.h"
@@ -21,22 +21,22 @@ Result<Json> parse_response(const Result<std::string>& text) {
 
 }  // namespace
 
-Result<Json> Source::get(const std::string& path, Parameters parameters) {
-  if (is_running()) return request(http::Method::kGet, path, parameters);
+Result<Json> Source::get(const http::Route& route, Parameters parameters) {
+  if (is_running()) return request(route, parameters);
   KR_TRY(kv::Store* const opened, store());
-  return parse_response(admin::answer_inspect({.store = *opened, .blobs = blob_directory()}, path,
+  return parse_response(admin::answer_inspect({.store = *opened, .blobs = blob_directory()}, route.path,
                                               [&](const std::string& name) { return parameters[name]; }));
 }
 
 Result<Json> Source::checkpoint(const std::string& directory) {
   if (directory.empty()) return fail(Code::kInvalidArgument, "--checkpoint_dir is empty");
-  if (is_running()) return request(http::Method::kPost, "/inspect/checkpoint", {{"directory", directory}});
+  if (is_running()) return request(api::kInspect.checkpoint, {{"directory", directory}});
   KR_TRY(kv::Store* const opened, store());
   return parse_response(admin::write_checkpoint(*opened, directory));
 }
 
 Result<Json> Source::tables() {
-  if (is_running()) return get("/inspect/tables");
+  if (is_running()) return get(api::kInspect.tables);
   KR_TRY(const auto directory, metadata_directory());
   KR_TRY(auto found, kv::read_tables(directory));
   if (const auto opened = store()) {
@@ -76,14 +76,14 @@ Result<kv::Store*> Source::store() {
   return store_.get();
 }
 
-Result<Json> Source::request(http::Method method, const std::string& path, const Parameters& parameters) {
-  http::ClientRequest message;
-  message.method = method;
-  message.target = path;
-  message.timeout = std::chrono::minutes(parameters.contains("hash") ? 60 : 2);  // a blob is hashed in one request
+Result<Json> Source::request(const http::Route& route, const Parameters& parameters) {
+  api::Request call(route);
   for (const auto& [name, value] : parameters)
-    if (!value.empty())
-      message.target += fmt::format("{}{}={}", message.target == path ? '?' : '&', name, http::query_escape(value));
+    if (!value.empty()) call.set(name, value);
+  http::ClientRequest message;
+  message.method = call.method;
+  message.target = std::move(call.target);
+  message.timeout = std::chrono::minutes(parameters.contains("hash") ? 60 : 2);  // a blob is hashed in one request
   return parse_response(send_(std::move(message)));
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "http/client.h"
+#include "http/route.h"
 #include "storage/kv/store.h"
 
 namespace kraken::tools::inspect {
@@ -32,7 +33,7 @@ class Source {
   bool is_running() const { return options_.data.empty(); }
   bool ignores_damage() const { return options_.ignore_damage; }
   /// One of the requests of src/node/offline/inspect_requests.h.
-  Result<Json> get(const std::string& path, Parameters parameters = {});
+  Result<Json> get(const http::Route& route, Parameters parameters = {});
   Result<Json> checkpoint(const std::string& directory);
   /// For a stopped node, verifies every table and works even if the store does not open.
   Result<Json> tables();
@@ -44,7 +45,7 @@ class Source {
   Result<kv::Store*> store();
 
  private:
-  Result<Json> request(http::Method method, const std::string& path, const Parameters& parameters);
+  Result<Json> request(const http::Route& route, const Parameters& parameters);
 
   const SourceOptions options_;
   std::unique_ptr<kv::Store> store_;

@@ -1,9 +1,7 @@
-#include <cstdio>
-
-#include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
+// kraken config check | print | schema | reference
 
 #include "config/load.h"
+#include "src/agent/agent.h"
 #include "src/node/node.h"
 #include "tools/command.h"
 #include "tools/file_kind.h"
@@ -12,95 +10,96 @@
 namespace kraken::tools {
 namespace {
 
-struct Words {
-  std::string file;
-  std::string secrets;
+struct ConfigArguments {
+  std::string file, secrets;
   std::string kind = "auto";
+
+  void declare(Options& options) {
+    options.add("-c,--config,file", file, arg::kFile,
+                "Read this configuration file (default: node.yaml or agent.yaml in /etc/kraken)");
+    options.add("--secrets", secrets, arg::kFile, "Merge this file of passwords and tokens over the configuration");
+    options
+        .add("--kind", kind, arg::choice("KIND", "auto,node,agent"), "Treat the file as a node or agent configuration")
+        .shows_default();
+  }
 };
 
-int load(Words words, bool print) {
+/// Loads the file that the arguments name, or else the one in /etc/kraken, and passes it to one of the two functions.
+Outcome with_configuration(ConfigArguments arguments, const auto& for_node, const auto& for_agent) {
   std::error_code ec;
-  if (words.file.empty() && words.kind != "agent" && std::filesystem::exists(kNodeFile, ec)) words.file = kNodeFile;
-  if (words.file.empty() && words.kind != "node" && std::filesystem::exists(kAgentFile, ec)) words.file = kAgentFile;
-  if (words.file.empty()) return report(Error{Code::kInvalidArgument, "--config is required, because /etc/kraken has no configuration"}), kExitUsage;
-  config::LoadOptions options = service_options(words.file);
-  if (!words.secrets.empty()) options.secrets = words.secrets;
-  const bool agent = words.kind == "agent" || (words.kind == "auto" && is_agents_file(options));
-  std::vector<std::string> warnings;
-  bool is_empty = false;
-  std::string text;
-  std::string label;
-  if (agent) {
-    auto loaded = load_enrolled_agent(options);
-    if (!loaded) return report(loaded.error()), kExitConfig;
-    warnings = loaded->warnings;
-    if (const auto files = check_agent_files(loaded->config); !files) return report(files.error()), kExitConfig;
-    text = config::print(loaded->config);
-  } else {
-    auto loaded = config::load_node(options);
-    if (!loaded) return report(loaded.error()), kExitConfig;
-    warnings = loaded->warnings;
-    if (const auto files = check_node_files(loaded->config); !files) return report(files.error()), kExitConfig;
-    if (const auto data = print ? Result<>() : node::check_data(loaded->config); !data) return report(data.error()), kExitConfig;
-    is_empty = loaded->is_empty;
-    text = config::print(loaded->config);
-    const auto own = config::own_label(loaded->config, config::host_identity());
-    label = own ? fmt::format(" (this host is node {})", *own) : fmt::format("\nkraken: on this machine: {}", own.error().detail);
-  }
-  for (const std::string& warning : warnings) fmt::print(stderr, "kraken: warning: {}\n", warning);
-  if (print) {
-    fmt::print("{}", text);
-  } else {
-    fmt::print("{}: {}valid for `kraken {}`{}\n", words.file, is_empty ? "empty, so all defaults apply; " : "", agent ? "agent" : "node", label);
-  }
-  return kExitOk;
+  if (arguments.file.empty() && arguments.kind != "agent" && std::filesystem::exists(kNodeFile, ec))
+    arguments.file = kNodeFile;
+  if (arguments.file.empty() && arguments.kind != "node" && std::filesystem::exists(kAgentFile, ec))
+    arguments.file = kAgentFile;
+  if (arguments.file.empty())
+    return fail(Code::kInvalidArgument, "--config is required, because /etc/kraken has no configuration");
+  config::LoadOptions options = service_options(arguments.file);
+  if (!arguments.secrets.empty()) options.secrets = arguments.secrets;
+  const auto conclude = [&](const auto& loaded, const auto& check_files, const auto& describe) -> Outcome {
+    if (!loaded) return bad_configuration(loaded.error());
+    if (const Result<> files = check_files(loaded->config); !files) return bad_configuration(files.error());
+    const Result<std::string> text = describe(arguments.file, *loaded);
+    if (!text) return bad_configuration(text.error());
+    for (const std::string& warning : loaded->warnings) fmt::print(stderr, "kraken: warning: {}\n", warning);
+    return Value{*text};
+  };
+  if (arguments.kind == "agent" || (arguments.kind == "auto" && is_agents_file(options)))
+    return conclude(load_enrolled_agent(options), agent::check_files, for_agent);
+  return conclude(config::load_node(options), node::check_files, for_node);
 }
+
+Result<std::string> node_verdict(const std::string& file, const config::Loaded<config::NodeConfig>& loaded) {
+  KR_CHECK(node::check_data(loaded.config));
+  const auto own = config::own_label(loaded.config, config::host_identity());
+  const std::string label = own ? fmt::format(" (this host is node {})", *own)
+                                : fmt::format("\nkraken: on this machine: {}", own.error().detail);
+  return fmt::format("{}: {}valid for `kraken node`{}\n", file, loaded.is_empty ? "empty, so all defaults apply; " : "",
+                     label);
+}
+
+std::string agent_verdict(const std::string& file, const config::Loaded<config::AgentConfig>& /*loaded*/) {
+  return file + ": valid for `kraken agent`\n";
+}
+
+Outcome check_configuration(const ConfigArguments& arguments) {
+  return with_configuration(arguments, node_verdict, agent_verdict);
+}
+
+Outcome print_configuration(const ConfigArguments& arguments) {
+  const auto printed = [](const std::string& /*file*/, const auto& loaded) { return config::print(loaded.config); };
+  return with_configuration(arguments, printed, printed);
+}
+
+struct SchemaArguments {
+  std::string kind;
+
+  void declare(Options& options) {
+    options.add("kind", kind, arg::choice("TEXT", "node,agent"), "Configuration type").required();
+  }
+};
+
+Outcome print_schema(const SchemaArguments& arguments) {
+  return Value{arguments.kind == "agent" ? config::agent_schema() : config::node_schema()};
+}
+
+Outcome print_reference() { return Value{config::reference_page()}; }
 
 }  // namespace
 
-void add_config(CLI::App& app, Invocation& invocation) {
-  CLI::App* config = add_command(app, "config", "Validate and print configuration files", kSetupGroup);
-  config->require_subcommand(1);
-  auto words = std::make_shared<Words>();
-  const auto options = [&](CLI::App* command) {
-    command->add_option("-c,--config,file", words->file, "Read this configuration file (default: node.yaml or agent.yaml in /etc/kraken)");
-    command->add_option("--secrets", words->secrets, "Merge this file of passwords and tokens over the configuration");
-    command->add_option("--kind", words->kind, "Treat the file as a node or agent configuration")->check(CLI::IsMember({"auto", "node", "agent"}))->capture_default_str();
-  };
-  CLI::App* check = add_command(*config, "check", "Validate a node or agent configuration file");
-  check->footer("Example:\n  kraken config check --config /etc/kraken/node.yaml");
-  options(check);
-  check->callback([&invocation, words] { invocation.run = [words] { return load(*words, false); }; });
-  CLI::App* print = add_command(*config, "print", "Print the effective configuration, including defaults");
-  print->footer("Example:\n  kraken config print --config node.yaml | less");
-  options(print);
-  print->callback([&invocation, words] { invocation.run = [words] { return load(*words, true); }; });
-  add_config_from_env(*config, invocation);
-  add_config_zone(*config, invocation);
-  CLI::App* schema = add_command(*config, "schema", "Print the JSON Schema of the configuration");
-  schema->add_option("kind", words->kind, "Configuration type")->check(CLI::IsMember({"node", "agent"}))->required();
-  schema->footer("Example:\n  kraken config schema node > node.schema.json");
-  schema->callback([&invocation, words] {
-    invocation.run = [words] {
-      fmt::print("{}", words->kind == "agent" ? config::agent_schema() : config::node_schema());
-      return kExitOk;
-    };
-  });
-  CLI::App* reference = add_command(*config, "reference", "Print the configuration reference as Markdown");
-  reference->callback([&invocation] {
-    invocation.run = [] {
-      fmt::print("{}", config::reference_page());
-      return kExitOk;
-    };
-  });
+Commands config_commands() {
+  return {
+      command_group("config", "Validate and print configuration files"),
+      command<check_configuration, ConfigArguments>("config check", "Validate a node or agent configuration file",
+                                                    "Example:\n  kraken config check --config /etc/kraken/node.yaml"),
+      command<print_configuration, ConfigArguments>("config print",
+                                                    "Print the effective configuration, including defaults",
+                                                    "Example:\n  kraken config print --config node.yaml | less")};
 }
 
-void add_output_option(CLI::App& command, Invocation& invocation) {
-  command
-      .add_option_function<std::string>(
-          "-o,--output", [&invocation](const std::string& word) { invocation.output = word == "json" ? Output::kJson : Output::kTable; },
-          "Set the output format")
-      ->check(CLI::IsMember({"table", "json"}));
+Commands schema_commands() {
+  return {command<print_schema, SchemaArguments>("config schema", "Print the JSON Schema of the configuration",
+                                                 "Example:\n  kraken config schema node > node.schema.json"),
+          command<print_reference>("config reference", "Print the configuration reference as Markdown")};
 }
 
 }  // namespace kraken::tools

@@ -4,9 +4,7 @@
 #include "src/base/backoff.h"
 #include "src/base/log.h"
 #include "src/base/printable.h"
-#include "src/node/access/founding/founding.h"
-#include "src/node/placement.h"
-#include "tools/command.h"
+#include "src/node/node.h"
 #include "tools/run/narrator.h"
 #include "tools/run/service_manager.h"
 #include "tools/run/signals.h"
@@ -15,8 +13,6 @@
 namespace kraken::tools {
 
 Result<> FoundingWait::obtain(const config::NodeConfig& config, const std::string& label) {
-  KR_TRY(lock_, access::TlsDirectory(config).lock());
-  KR_TRY(const auto members, config::members(config));
   net::Loops& loops = loops_.emplace(std::size_t{1}, "founding");
   std::uint32_t rounds = 0;
   std::string told;
@@ -33,19 +29,20 @@ Result<> FoundingWait::obtain(const config::NodeConfig& config, const std::strin
     }
     return !stops_within(Backoff{std::chrono::milliseconds(100), std::chrono::seconds(1)}.after(rounds));
   };
-  return access::obtain_cluster_keys(config, label, node::address_options(config, members), loops, pause);
+  KR_TRY(lock_, node::obtain_keys(config, label, loops, pause));
+  return {};
 }
 
-std::optional<int> FoundingWait::run(const config::NodeConfig& config, const std::string& label) {
+std::optional<Outcome> FoundingWait::run(const config::NodeConfig& config, const std::string& label) {
   if (!config.tls.is_generated) return std::nullopt;
   const auto done = obtain(config, label);
   if (done) return std::nullopt;
   if (done.error().code == Code::kCancelled) {
     log::info("node.stopped", "label={}", label);
-    return int{kExitOk};
+    return Outcome();
   }
-  const int code = report(done.error(), "node " + label);
-  return done.error().code == Code::kInvalidArgument ? int{kExitConfig} : code;
+  if (done.error().code == Code::kInvalidArgument) return bad_configuration(done.error(), "node " + label);
+  return failure(done.error(), "node " + label);
 }
 
 }  // namespace kraken::tools

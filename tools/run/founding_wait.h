@@ -9,14 +9,15 @@
 #include "config/config.h"
 #include "src/base/file.h"
 #include "src/net/loop.h"
+#include "tools/outcome.h"
 
 namespace kraken::tools {
 
 /// Outlives the node, for which it holds the lock of tls.dir.
 class FoundingWait {
  public:
-  /// None: the node can open. Otherwise the exit code, after an error was reported or a stop signal came.
-  std::optional<int> run(const config::NodeConfig& config, const std::string& label);
+  /// Returns nothing if the node can open, and the command's outcome after an error or a stop signal.
+  std::optional<Outcome> run(const config::NodeConfig& config, const std::string& label);
   /// A node that waits counts as started, so systemd's watchdog is fed from then on, until this call.
   void release_watchdog() { watchdog_ = {}; }
 

@@ -93,7 +93,7 @@ Result<> remove_taint(const std::string& node, const std::string& key) {
   return {};
 }
 
-Result<> wait_for_daemon_set(const std::string& name, Duration timeout) {
+Result<std::vector<std::string>> wait_for_daemon_set(const std::string& name, Duration timeout) {
   constexpr Duration kAcknowledgeMax = std::chrono::seconds(30);
   const MonotonicTime start = system_clock().monotonic();
   for (;;) {
@@ -103,10 +103,7 @@ Result<> wait_for_daemon_set(const std::string& name, Duration timeout) {
     const int missing = set["status"].value("desiredNumberScheduled", 0) - set["status"].value("numberReady", 0);
     const Duration waited = system_clock().monotonic() - start;
     KR_TRY(const auto silent, waited > kAcknowledgeMax ? silent_workers(name) : std::vector<std::string>());
-    if (missing <= std::ssize(silent) && set["status"].contains("observedGeneration")) {
-      if (!silent.empty()) fmt::print("Skipped workers that did not start their pod: {}\n", fmt::join(silent, ", "));
-      return {};
-    }
+    if (missing <= std::ssize(silent) && set["status"].contains("observedGeneration")) return silent;
     if (waited > timeout)
       return fail(Code::kDeadlineExceeded, "{} pods of {} are not ready; see their logs", missing, name);
     std::this_thread::sleep_for(std::chrono::seconds(1));

@@ -16,7 +16,7 @@ Result<std::string> node_label(const std::string& node, const std::string& key);
 /// Succeeds also if the node lacks the taint.
 Result<> remove_taint(const std::string& node, const std::string& key);
 
-/// Until a pod is ready on every worker that should have one. Skips and names workers that do not respond.
-Result<> wait_for_daemon_set(const std::string& name, Duration timeout);
+/// Waits until a pod is ready on every worker that should have one. It skips and returns those that do not respond.
+Result<std::vector<std::string>> wait_for_daemon_set(const std::string& name, Duration timeout);
 
 }  // namespace kraken::tools

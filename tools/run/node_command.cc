@@ -3,23 +3,22 @@
 #include <sched.h>
 #include <sys/resource.h>
 
-#include <CLI/CLI.hpp>
 #include <cerrno>
 #include <cstdio>
 #include <fstream>
+#include <list>
 #include <span>
 #include <thread>
 #include <utility>
 
 #include "config/load.h"
 #include "config/shared_secret.h"
-#include "src/agent/access/joining.h"
 #include "src/agent/agent.h"
 #include "src/base/log.h"
 #include "src/base/log_file.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
-#include "src/net/scope.h"
+#include "src/net/tls_check.h"
 #include "src/node/node.h"
 #include "tools/command.h"
 #include "tools/host_config.h"
@@ -32,71 +31,103 @@
 namespace kraken::tools {
 namespace {
 
-struct Words {
-  std::string file;
-  std::string secrets;
-  std::string zone_file;
-  std::string host;
-  std::string label;
-  std::string join;
-  std::string token;
-  bool replace = false;
-  bool watches_config = false;
-  std::vector<std::pair<std::string, std::string>> stock;  // key and value, by stock's options
-  std::vector<std::string> ignored;                        // of these, with the reason
-};
-
-/// An option of stock Kraken's commands.
-struct StockOption {
+/// An option of Uber Kraken's commands.
+struct UberOption {
   const char* name;
-  const char* key;  // what it sets here; null: nothing
-  const char* meaning;
+  const char* value_name;
+  const char* key;  // The option overrides this key of the configuration. Without one, it is ignored.
+  const char* help;
 };
 constexpr const char* kPortsAreKeys = "Ignored; set each role's port in the configuration, such as proxy.port";
 constexpr const char* kNoLabel = "Ignored; metrics have no such label";
 constexpr const char* kNoMutexes = "Ignored; applies only to the Go runtime";
-constexpr StockOption kNodeOptions[] = {
-    {"--peer-ip", "node.host", "Override node.host, like --host"},
-    {"--blobserver-hostname", "node.host", "Override node.host; takes precedence over --peer-ip"},
-    {"--peer-port", "origin.peer_port", "Override origin.peer_port"},
-    {"--blobserver-port", "origin.port", "Override origin.port"},
-    {"--port", nullptr, kPortsAreKeys},
-    {"--zone", "node.zone", "Override node.zone"},
-    {"--cluster", nullptr, kNoLabel},
-    {"--mutex-profile-fraction", nullptr, kNoMutexes}};
-constexpr StockOption kAgentOptions[] = {
-    {"--peer-ip", "agent.peer_host", "Override agent.peer_host"},
-    {"--peer-port", "agent.peer_port", "Override agent.peer_port"},
-    {"--agent-server-port", "agent.server_port", "Override agent.server_port"},
-    {"--agent-registry-port", "agent.registry_port", "Override agent.registry_port"},
-    {"--zone", "agent.zone", "Override agent.zone"},
-    {"--cluster", nullptr, kNoLabel},
-    {"--mutex-profile-fraction", nullptr, kNoMutexes}};
+constexpr UberOption kNodeOptions[] = {
+    {"--peer-ip", "HOST", "node.host", "Override node.host, like --host"},
+    {"--blobserver-hostname", "HOST", "node.host", "Override node.host; takes precedence over --peer-ip"},
+    {"--peer-port", "PORT", "origin.peer_port", "Override origin.peer_port"},
+    {"--blobserver-port", "PORT", "origin.port", "Override origin.port"},
+    {"--port", "PORT", nullptr, kPortsAreKeys},
+    {"--zone", "ZONE", "node.zone", "Override node.zone"},
+    {"--cluster", "CLUSTER", nullptr, kNoLabel},
+    {"--mutex-profile-fraction", "N", nullptr, kNoMutexes}};
+constexpr UberOption kAgentOptions[] = {
+    {"--peer-ip", "HOST", "agent.peer_host", "Override agent.peer_host"},
+    {"--peer-port", "PORT", "agent.peer_port", "Override agent.peer_port"},
+    {"--agent-server-port", "PORT", "agent.server_port", "Override agent.server_port"},
+    {"--agent-registry-port", "PORT", "agent.registry_port", "Override agent.registry_port"},
+    {"--zone", "ZONE", "agent.zone", "Override agent.zone"},
+    {"--cluster", "CLUSTER", nullptr, kNoLabel},
+    {"--mutex-profile-fraction", "N", nullptr, kNoMutexes}};
 
-void add_stock_options(CLI::App& command, std::span<const StockOption> options, const std::shared_ptr<Words>& words) {
-  for (const StockOption& option : options) {
-    const auto take = [words, option](const std::vector<std::string>& values) {
-      if (option.key == nullptr) {
-        words->ignored.push_back(fmt::format("{}: {}", option.name, option.meaning));
-      } else if (!values.back().empty()) {  // as where a variable of a script is not set
-        words->stock.emplace_back(option.key, values.back());
-      }
-    };
-    command.add_option_function<std::vector<std::string>>(option.name, take, option.meaning)
-        ->group("Uber Kraken compatibility")
-        ->allow_extra_args(false);
+struct DaemonArguments {
+  std::string file, secrets, zone_file, host;
+  std::list<std::pair<UberOption, std::vector<std::string>>> uber;  // Each option has the values that it was given.
+
+  Option declare_files(Options& options) {
+    const Option config_file = options.add("-c,--config", file, arg::kFile,
+                                           "Read this configuration file; `kraken config print` lists all settings");
+    options.add("--secrets", secrets, arg::kFile, "Merge this file of passwords and tokens over the configuration");
+    return config_file;
   }
-}
+  void declare_uber(Options& options, std::span<const UberOption> all) {
+    for (const UberOption& one : all) {
+      std::vector<std::string>& values = uber.emplace_back(one, std::vector<std::string>()).second;
+      options.add(one.name, values, arg::text(one.value_name), one.help)
+          .under("Uber Kraken compatibility")
+          .one_at_a_time();
+    }
+  }
+};
 
-config::LoadOptions load_options(const Words& words, const std::string& role) {
+struct NodeArguments : DaemonArguments {
+  std::string label;
+  bool replace = false, watches_config = false;
+
+  void declare(Options& options) {
+    declare_files(options).required();
+    options.add("--host", host, arg::kHost, "Override node.host, so that one file serves several nodes");
+    options.add("--label", label, arg::text("LABEL"), "Override node.label");
+    options.add("--watch-config", watches_config,
+                "Reload whenever the configuration file changes, as a mounted ConfigMap does");
+    options.add("--zone-file", zone_file, arg::kFile,
+                "Override node.zone with the first word of this file, if it has one");
+    declare_uber(options, kNodeOptions);
+    options.add("--replace", replace,
+                "Replace this label's permanently lost metadata, starting from an empty directory");
+  }
+};
+
+struct AgentArguments : DaemonArguments {
+  std::string join, token;
+
+  void declare(Options& options) {
+    declare_files(options);
+    options.add("--host", host, arg::kHost, "Override agent.host");
+    options.add("--join", join, arg::kHost, "Enroll through this node (HOST:5000) instead of the configured nodes")
+        .environment("KRAKEN_JOIN");
+    options
+        .add("--token", token, arg::text("TOKEN"),
+             "Enroll with this token from `kraken cert token --agents`; needed until the agent has a certificate. "
+             "Prefer the variable, which other users never see")
+        .environment("KRAKEN_TOKEN");
+    options.add("--zone-file", zone_file, arg::kFile,
+                "Override agent.zone with the first word of this file, if it has one");
+    declare_uber(options, kAgentOptions);
+    options.refuse_if([this] { return file.empty() && join.empty(); }, "--config is required");
+  }
+};
+
+config::LoadOptions load_options(const DaemonArguments& arguments, const std::string& role) {
   config::LoadOptions options;
-  options.file = words.file;
-  if (!words.secrets.empty()) options.secrets = words.secrets;
-  if (std::string zone; std::ifstream(words.zone_file) >> zone) options.overrides.emplace_back(role + ".zone", zone);
-  options.overrides.insert(options.overrides.end(), words.stock.begin(), words.stock.end());
-  if (!words.host.empty()) options.overrides.emplace_back(role + ".host", words.host);
-  if (words.replace) options.overrides.emplace_back("raft.replace", "true");
-  if (!words.label.empty()) options.overrides.emplace_back("node.label", words.label);
+  options.file = arguments.file;
+  if (!arguments.secrets.empty()) options.secrets = arguments.secrets;
+  if (std::string zone; std::ifstream(arguments.zone_file) >> zone)
+    options.overrides.emplace_back(role + ".zone", zone);
+  // A value is empty where a script has not set its variable.
+  for (const auto& [option, values] : arguments.uber)
+    if (option.key != nullptr && !values.empty() && !values.back().empty())
+      options.overrides.emplace_back(option.key, values.back());
+  if (!arguments.host.empty()) options.overrides.emplace_back(role + ".host", arguments.host);
   return options;
 }
 
@@ -121,8 +152,9 @@ Result<> open_log_file(const config::Log& settings, const char* role) {
 }
 
 template <class C>
-void warn_of(const config::Loaded<C>& loaded, const Words& words) {
-  for (const std::string& option : words.ignored) log::warn("option.ignored", "{}", option);
+void warn_of(const config::Loaded<C>& loaded, const DaemonArguments& arguments) {
+  for (const auto& [option, values] : arguments.uber)
+    if (option.key == nullptr && !values.empty()) log::warn("option.ignored", "{}: {}", option.name, option.help);
   for (const std::string& warning : loaded.warnings) log::warn("config.ignored", "{}", warning);
 }
 
@@ -169,39 +201,43 @@ int prefer_batches() {
   return ::sched_setscheduler(0, SCHED_BATCH, &none) == 0 ? 0 : errno;
 }
 
-int run_node(const Words& words) {
+Outcome run_node(const NodeArguments& arguments) {
   block_stop_signals();
   block_reload_signal();
-  const std::jthread watcher = words.watches_config ? reload_on_change(words.file) : std::jthread();
-  config::LoadOptions options = load_options(words, "node");
+  const std::jthread watcher = arguments.watches_config ? reload_on_change(arguments.file) : std::jthread();
+  config::LoadOptions options = load_options(arguments, "node");
+  if (arguments.replace) options.overrides.emplace_back("raft.replace", "true");
+  if (!arguments.label.empty()) options.overrides.emplace_back("node.label", arguments.label);
   auto loaded = config::load_node(options);
-  if (!loaded) return report(loaded.error()), kExitConfig;
+  if (!loaded) return bad_configuration(loaded.error());
   auto label = config::own_label(loaded->config, config::host_identity());
-  if (!label) return report(label.error()), kExitConfig;
-  if (const auto secret = config::shared_secret(); !secret) return report(secret.error()), kExitConfig;
-  if (const auto files = check_node_files(loaded->config); !files) return report(files.error()), kExitConfig;
+  if (!label) return bad_configuration(label.error());
+  if (const auto secret = config::shared_secret(); !secret) return bad_configuration(secret.error());
+  if (const auto files = node::check_files(loaded->config); !files) return bad_configuration(files.error());
   config::NodeConfig running = loaded->config;
-  const int refused = prefer_batches();
+  const int policy_error = prefer_batches();
   log::configure(level_of(running.log), format_of(running.log), "node " + *label);
-  if (const auto file = open_log_file(running.log, "node"); !file) return report(file.error(), "log.file"), kExitConfig;
-  if (refused != 0) log::warn("node.scheduler", "errno={} what=\"keeping the default scheduling policy\"", refused);
-  warn_of(*loaded, words);
+  if (const auto file = open_log_file(running.log, "node"); !file) return bad_configuration(file.error(), "log.file");
+  if (policy_error != 0)
+    log::warn("node.scheduler", "errno={} what=\"keeping the default scheduling policy\"", policy_error);
+  warn_of(*loaded, arguments);
   raise_descriptor_limit();
   // Before the node replaces its certificate with one for a wrong label.
   if (const auto data = running.tls.is_generated ? node::check_data(running) : Result<>();
       !data && data.error().code == Code::kDenied)
-    return report(data.error(), "node " + *label), kExitConfig;
+    return bad_configuration(data.error(), "node " + *label);
   FoundingWait founding;
-  if (const auto code = founding.run(running, *label)) return *code;
+  if (const auto ended = founding.run(running, *label)) return *ended;
   std::optional<Error> refusal;  // read only while the node does not run
   auto opened = node::Node::open(std::move(loaded->config), [&refusal](const Error& why) {
     refusal = why;
     ask_for_stop();
   });
   if (!opened)
-    return report(opened.error(), "node " + *label), refusal ? kExitConfig : exit_code_at_start(opened.error());
+    return failure(opened.error(), "node " + *label)
+        .exits_with(refusal ? kExitConfig : exit_code_at_start(opened.error()));
   const std::unique_ptr<node::Node> node = *std::move(opened);
-  if (auto started = node->start(); !started) return report(started.error(), "node " + *label);
+  if (auto started = node->start(); !started) return failure(started.error(), "node " + *label);
   // Its ports listen. Not at the first quorum: the first node of a new cluster would wait for the others, and whoever
   // starts them for it.
   tell_service_manager("READY=1");
@@ -213,7 +249,7 @@ int run_node(const Words& words) {
     const auto load_again = [&]() -> Result<config::Loaded<config::NodeConfig>> {
       KR_TRY(auto again, config::load_node(options));
       KR_CHECK(config::own_label(again.config, config::host_identity()));
-      KR_CHECK(check_node_files(again.config));
+      KR_CHECK(node::check_files(again.config));
       KR_CHECK(node->check_rules(again.config.access));
       if (again.config.hashstate != running.hashstate) KR_CHECK(node->set_hashstate(again.config));
       return again;
@@ -233,21 +269,21 @@ int run_node(const Words& words) {
   }
   node->stop();
   log::info("node.stopped", "label={}", *label);
-  if (refusal) return report(*refusal, "node " + *label), kExitConfig;
+  if (refusal) return bad_configuration(*refusal, "node " + *label);
   return kExitOk;
 }
 
 /// An agent that joins needs no file: the node that it asks leads it to the others.
-config::LoadOptions agent_options(const Words& words) {
-  config::LoadOptions options = load_options(words, "agent");
+config::LoadOptions agent_options(const AgentArguments& arguments) {
+  config::LoadOptions options = load_options(arguments, "agent");
   std::error_code ec;
   // The service always names its file.
   const bool is_absent =
-      words.file == kAgentFile && !words.join.empty() && !std::filesystem::exists(words.file, ec) && !ec;
-  if (!words.file.empty() && !is_absent) return options;
+      arguments.file == kAgentFile && !arguments.join.empty() && !std::filesystem::exists(arguments.file, ec) && !ec;
+  if (!arguments.file.empty() && !is_absent) return options;
   options.file = "/dev/null";
-  const auto node = net::parse_host_port(words.join);
-  options.overrides.emplace_back("cluster.hosts", node ? node->host : words.join);
+  const auto node = net::parse_host_port(arguments.join);
+  options.overrides.emplace_back("cluster.hosts", node ? node->host : arguments.join);
   return options;
 }
 
@@ -258,68 +294,50 @@ Result<config::Loaded<config::AgentConfig>> load_agent(config::LoadOptions& opti
   return config::load_agent(options);
 }
 
-/// Null: its certificate is none of the cluster's making.
-Result<std::unique_ptr<agent::Joining>> joining_of(const config::AgentConfig& config, const Words& words,
-                                                   std::string shared_secret, net::FilePool& pool) {
-  if (config.tls.dir.empty() || !config.tls.server.cert.path.empty()) return nullptr;
-  const auto nodes = [config, named = words.join] { return agent::nodes_to_join(config, named); };
-  agent::Joining::Options options{.nodes = nodes,
-                                  .folder = config.tls.dir,
-                                  .label = config.agent.label,
-                                  .token = std::nullopt,
-                                  .shared_secret = std::move(shared_secret)};
-  if (options.label.empty()) options.label = config::host_identity().hostname;
-  options.addresses = {config.agent.host, config.agent.peer_host};
-  if (!config::is_address(config.agent.host) || config::is_every_address(config.agent.host))
-    std::ranges::copy(config::host_identity().addresses, std::back_inserter(options.addresses));
-  if (!words.token.empty()) {
-    KR_TRY(options.token, JoinToken::parse(words.token));
-  }
-  return std::make_unique<agent::Joining>(std::move(options), pool);
-}
-
 /// Who has the wrong token gets no further by starting again.
-int exit_code_of_joining(const Error& error) {
+ExitCode exit_code_of_joining(const Error& error) {
   const bool is_in_vain = error.code == Code::kDenied || error.code == Code::kInvalidArgument;
-  return is_in_vain ? int{kExitConfig} : exit_code_of(error);
+  return is_in_vain ? kExitConfig : exit_code_of(error);
 }
 
-int run_agent(const Words& words) {
+Outcome run_agent(const AgentArguments& arguments) {
   block_stop_signals();
   block_reload_signal();
-  config::LoadOptions options = agent_options(words);
+  config::LoadOptions options = agent_options(arguments);
   const auto secret = config::shared_secret();
-  if (!secret) return report(secret.error()), kExitConfig;
-  const bool joins = !words.join.empty() || !words.token.empty() || !secret->empty();
+  if (!secret) return bad_configuration(secret.error());
+  const bool joins = !arguments.join.empty() || !arguments.token.empty() || !secret->empty();
   auto loaded = load_agent(options, joins);
-  if (!loaded) return report(loaded.error()), kExitConfig;
+  if (!loaded) return bad_configuration(loaded.error());
   config::AgentConfig config = loaded->config;
   log::configure(level_of(config.log), format_of(config.log), "agent " + config.agent.host);
-  if (const auto file = open_log_file(config.log, "agent"); !file) return report(file.error(), "log.file"), kExitConfig;
-  warn_of(*loaded, words);
+  if (const auto file = open_log_file(config.log, "agent"); !file) return bad_configuration(file.error(), "log.file");
+  warn_of(*loaded, arguments);
   raise_descriptor_limit();
   net::Loops loops(config.threads.loop_count());
   net::FilePool pool(config.threads.file_count(), config.threads.files_queue);
-  auto joining = joining_of(config, words, *secret, pool);
-  if (!joining) return report(joining.error(), "KRAKEN_TOKEN or --token"), kExitUsage;
-  if (*joining != nullptr && joins) {
-    const StopEndsProcess stop;
-    if (const auto joined = net::block_on(loops.at(0).executor(), (*joining)->join()); !joined)
-      return report(joined.error(), "the agent cannot join"), exit_code_of_joining(joined.error());
+  agent::Enrollment enrollment{.node = arguments.join, .token = std::nullopt, .shared_secret = *secret};
+  if (agent::can_enroll(config) && !arguments.token.empty()) {
+    const auto token = JoinToken::parse(arguments.token);
+    if (!token) return failure(token.error(), "KRAKEN_TOKEN or --token").exits_with(kExitUsage);
+    enrollment.token = *token;
   }
-  if (const auto files = check_tls_files(config.tls, "agent"); !files) return report(files.error(), "tls"), kExitConfig;
-  if (const auto files = check_agent_files(config); !files) return report(files.error()), kExitConfig;
-  auto opened = agent::Agent::open(config, loops, pool);
-  if (!opened) return report(opened.error(), "agent " + config.agent.host);
+  if (agent::can_enroll(config) && joins) {
+    const StopEndsProcess stop;
+    if (const auto joined = agent::enroll(config, enrollment, loops, pool); !joined)
+      return failure(joined.error(), "the agent cannot join").exits_with(exit_code_of_joining(joined.error()));
+  }
+  if (const auto files = net::check_tls_files(config.tls, "agent"); !files)
+    return bad_configuration(files.error(), "tls");
+  if (const auto files = agent::check_files(config); !files) return bad_configuration(files.error());
+  auto opened = agent::Agent::open(config, loops, pool, enrollment);
+  if (!opened) return failure(opened.error(), "agent " + config.agent.host);
   const std::unique_ptr<agent::Agent> agent = *std::move(opened);
-  if (auto started = agent->start(); !started) return report(started.error(), "agent " + config.agent.host);
+  if (auto started = agent->start(); !started) return failure(started.error(), "agent " + config.agent.host);
   log::info("agent.listening", "host={} registry={} peer={} server={}", config.agent.host, agent->ports().registry,
             agent->ports().peer, agent->ports().server);
   tell_service_manager("READY=1");
   const std::jthread watchdog = feed_watchdog(loops);
-  net::Scope keeping(loops.at(0).executor());
-  if (*joining != nullptr)
-    keeping.spawn("agent.certificate", (*joining)->keep([&agent] { agent->read_certificates(); }));
   options.again = true;
   const auto apply = [&](const config::Reloaded& reloaded) {
     log::change(level_of(config.log), format_of(config.log));
@@ -327,7 +345,7 @@ int run_agent(const Words& words) {
   };
   const auto load_again = [&options]() -> Result<config::Loaded<config::AgentConfig>> {
     KR_TRY(auto again, load_enrolled_agent(options));
-    KR_CHECK(check_agent_files(again.config));
+    KR_CHECK(agent::check_files(again.config));
     return again;
   };
   const char* signal = wait_for_stop([&] {
@@ -340,73 +358,27 @@ int run_agent(const Words& words) {
       fmt::format("EXTEND_TIMEOUT_USEC={}",
                   (config.agent.drain + config.http.drain + std::chrono::minutes(1)) / std::chrono::microseconds(1)));
   agent->finish_pulls();
-  keeping.stop_and_wait();
   agent->stop();
   log::info("agent.stopped", "host={}", config.agent.host);
   return kExitOk;
 }
 
-CLI::App* add_daemon(CLI::App& app, Invocation& invocation, const char* name, const char* help,
-                     const std::shared_ptr<Words>& words, int (*run)(const Words&)) {
-  CLI::App* command = add_command(app, name, help, kSetupGroup);
-  command
-      ->add_option("-c,--config", words->file, "Read this configuration file; `kraken config print` lists all settings")
-      ->required();
-  command->add_option("--secrets", words->secrets, "Merge this file of passwords and tokens over the configuration");
-  command->callback([&invocation, words, run] { invocation.run = [words, run] { return run(*words); }; });
-  return command;
-}
-
 }  // namespace
 
-void add_node(CLI::App& app, Invocation& invocation) {
-  auto words = std::make_shared<Words>();
-  CLI::App* command = add_daemon(app, invocation, "node", "Run a cluster node", words, run_node);
-  command->add_option("--host", words->host, "Override node.host, so that one file serves several nodes");
-  command->add_option("--label", words->label, "Override node.label");
-  command->add_flag("--watch-config", words->watches_config,
-                    "Reload whenever the configuration file changes, as a mounted ConfigMap does");
-  command->add_option("--zone-file", words->zone_file,
-                      "Override node.zone with the first word of this file, if it has one");
-  add_stock_options(*command, kNodeOptions, words);
-  command->add_flag("--replace", words->replace,
-                    "Replace this label's permanently lost metadata, starting from an empty directory");
-  command->footer(
-      "Examples:\n"
-      "  kraken node --config /etc/kraken/node.yaml\n"
-      "  kraken node --config config/examples/three-nodes-on-one-host/node.yaml --host 127.0.0.2\n\n"
-      "SIGTERM or SIGINT shuts down gracefully; a second signal exits immediately.\n"
-      "SIGHUP reloads the configuration. Exits with 3 if the configuration is invalid.");
-}
-
-void add_agent(CLI::App& app, Invocation& invocation) {
-  auto words = std::make_shared<Words>();
-  CLI::App* command =
-      add_daemon(app, invocation, "agent", "Run an agent, which serves image pulls on this host", words, run_agent);
-  command->add_option("--host", words->host, "Override agent.host");
-  command->add_option("--join", words->join, "Enroll through this node (HOST:5000) instead of the configured nodes")
-      ->envname("KRAKEN_JOIN");
-  command
-      ->add_option(
-          "--token", words->token,
-          "Enroll with this token from `kraken cert token --agents`; needed until the agent has a certificate. "
-          "Prefer the variable, which other users never see")
-      ->envname("KRAKEN_TOKEN");
-  command->add_option("--zone-file", words->zone_file,
-                      "Override agent.zone with the first word of this file, if it has one");
-  add_stock_options(*command, kAgentOptions, words);
-  command->get_option("--config")->required(false);
-  command->callback([&invocation, words] {
-    if (words->file.empty() && words->join.empty()) throw CLI::RequiredError("--config");
-    invocation.run = [words] { return run_agent(*words); };
-  });
-  command->footer(
-      "Examples:\n"
-      "  kraken agent --config /etc/kraken/agent.yaml &\n"
-      "  docker pull localhost:16000/library/app:v1\n"
-      "  KRAKEN_TOKEN=K1... kraken agent --join 10.0.0.1:5000\n\n"
-      "SIGTERM or SIGINT shuts down gracefully; a second signal exits immediately.\n"
-      "SIGHUP reloads the configuration. Exits with 3 if the configuration is invalid.");
+Commands daemon_commands() {
+  return {command<run_node, NodeArguments>(
+              "node", "Run a cluster node",
+              "Examples:\n  kraken node --config /etc/kraken/node.yaml\n"
+              "  kraken node --config config/examples/three-nodes-on-one-host/node.yaml --host 127.0.0.2\n\n"
+              "SIGTERM or SIGINT shuts down gracefully; a second signal exits immediately.\n"
+              "SIGHUP reloads the configuration. Exits with 3 if the configuration is invalid."),
+          command<run_agent, AgentArguments>(
+              "agent", "Run an agent, which serves image pulls on this host",
+              "Examples:\n  kraken agent --config /etc/kraken/agent.yaml &\n"
+              "  docker pull localhost:16000/library/app:v1\n"
+              "  KRAKEN_TOKEN=K1... kraken agent --join 10.0.0.1:5000\n\n"
+              "SIGTERM or SIGINT shuts down gracefully; a second signal exits immediately.\n"
+              "SIGHUP reloads the configuration. Exits with 3 if the configuration is invalid.")};
 }
 
 }  // namespace kraken::tools

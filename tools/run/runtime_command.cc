@@ -2,17 +2,17 @@
 
 #include <sys/stat.h>
 
-#include <CLI/CLI.hpp>
 #include <sstream>
 
 #include "config/registry_name.h"
+#include "src/api/registry.h"
+#include "src/api/uber.h"
 #include "tools/asked.h"
 #include "tools/command.h"
 #include "tools/confirm.h"
 #include "tools/host_config.h"
 #include "tools/run/kubernetes.h"
 #include "tools/run/signals.h"
-#include "tools/run/unpack_command.h"
 #include "tools/runtime/changes.h"
 #include "tools/runtime/restart.h"
 #include "tools/runtime/selection.h"
@@ -21,6 +21,11 @@
 namespace kraken::tools {
 namespace runtime {
 namespace {
+
+Result<> check_mirrored_registry(const std::string& name) {
+  if (name == config::kEveryRegistry || name == "_default") return {};
+  return config::check_registry_name(name);
+}
 
 struct RuntimeArguments {
   std::vector<std::string> runtimes;
@@ -33,11 +38,64 @@ struct RuntimeArguments {
   bool yes = false;
   bool restarts = false;
   bool until_stopped = false;
+
+  void declare_host(Options& options) {
+    options.add("--runtime", runtimes, arg::choice("RUNTIME", "containerd,docker,podman,crio,k3s,rke2"),
+                "Act on these runtimes (default: all that are installed)");
+    options.add("--root", root, arg::kExistingDirectory, "Find the host's files under this directory");
+  }
+  void declare_registries(Options& options) {
+    options
+        .add("--registry", registries, {.name = "REGISTRY", .check = check_mirrored_registry},
+             "Mirror exactly these registries, or * for all (default: the cluster's list and the last ones given, or "
+             "else docker.io)")
+        .comma_separated();
+    options.add("--with-cluster-list", adds_cluster_list, "Mirror the cluster's list in addition to --registry");
+    options.add("--port", port, "Use the agent on this port (default: agent.registry_port)");
+  }
+  void declare_change(Options& options) {
+    options.add("--yes", yes, "Do not ask for confirmation");
+    options.add(
+        "--until-stopped", until_stopped,
+        "Run as a DaemonSet's container: wait for the agent, follow the cluster's list, and exit only on SIGTERM");
+  }
+};
+
+struct CheckArguments : RuntimeArguments {
+  void declare(Options& options) {
+    declare_host(options);
+    declare_registries(options);
+  }
+};
+
+struct ConfigureArguments : CheckArguments {
+  void declare(Options& options) {
+    CheckArguments::declare(options);
+    declare_change(options);
+    options
+        .add("--remove-taint", taint, arg::text("NAME"),
+             "Remove this taint from the Kubernetes node $HOST_NAME once the mirror is ready")
+        .needs("--until-stopped");
+    options.add("--socket", socket, arg::text("PATH"),
+                "Keep the taint until this socket of the runtime is newer than the files that need a restart");
+    options
+        .add("--restart", restarts,
+             "If a change needs it, end the process behind --socket so that its supervisor restarts it")
+        .needs("--socket")
+        .needs("--until-stopped");
+  }
+};
+
+struct RemoveArguments : RuntimeArguments {
+  void declare(Options& options) {
+    declare_host(options);
+    declare_change(options);
+  }
 };
 
 /// Prints the lines that only one side has, ignoring their layout and any that may hold a credential.
-void print_difference(const FileChange& change) {
-  const auto print_missing = [](char sign, const Content& from, const Content& in) {
+void print_difference(const FileChange& change, Printer& out) {
+  const auto print_missing = [&out](char sign, const Content& from, const Content& in) {
     std::multiset<std::string> others;
     std::istringstream other_lines(in.value_or(""));
     for (std::string line; std::getline(other_lines >> std::ws, line);) others.insert(line);
@@ -45,10 +103,10 @@ void print_difference(const FileChange& change) {
     for (std::string line; std::getline(lines >> std::ws, line);) {
       const bool is_secret =
           line.contains("password") || line.contains("token") || line.contains("auth") || line.contains('@');
-      if (others.extract(line).empty()) fmt::print("{} {}\n", sign, is_secret ? "(hidden)" : line);
+      if (others.extract(line).empty()) out.print("{} {}\n", sign, is_secret ? "(hidden)" : line);
     }
   };
-  fmt::print("--- {}{}\n", change.path, !change.before ? " (new)" : !change.after ? " (deleted)" : "");
+  out.print("--- {}{}\n", change.path, !change.before ? " (new)" : !change.after ? " (deleted)" : "");
   print_missing('-', change.before, change.after);
   print_missing('+', change.after, change.before);
 }
@@ -56,7 +114,7 @@ void print_difference(const FileChange& change) {
 /// A mirror that accepts connections but serves nothing would block every pull, so this resolves a tag through it.
 Result<> probe_agent(std::uint16_t port) {
   Caller caller(net::Servers::kNamedOrAgents);
-  KR_CHECK(caller.get("127.0.0.1", port, "/readiness"));
+  KR_CHECK(caller.get("127.0.0.1", port, std::string(api::kProbes.agent_readiness.path)));
   KR_TRY(const Reply reply, caller.call({.host = "127.0.0.1",
                                          .port = port,
                                          .target = "/v2/kraken/dist/manifests/latest",
@@ -70,34 +128,34 @@ Result<> probe_agent(std::uint16_t port) {
 
 class RuntimeCommand {
  public:
-  RuntimeCommand(RuntimeArguments arguments, HostFiles files)
-      : arguments_(std::move(arguments)), files_(std::move(files)) {
+  RuntimeCommand(RuntimeArguments arguments, HostFiles files, Printer& out)
+      : arguments_(std::move(arguments)), files_(std::move(files)), out_(out) {
     std::ranges::replace(arguments_.runtimes, "crio", "podman");  // they share their files
     if (arguments_.port != 0) return;
     const auto agent = load_enrolled_agent(service_options(kAgentFile));
     arguments_.port = (agent ? agent->config : config::AgentConfig()).agent.registry_port;
   }
 
-  int check() {
+  Outcome check() {
     const auto selection = select();
-    if (!selection) return report(selection.error());
+    if (!selection) return failure(selection.error());
     const auto changes = plan(&*selection);
-    if (!changes) return report(changes.error());
+    if (!changes) return failure(changes.error());
     if (!changes->conflicts.empty()) return kExitFailed;
-    return changes->files.empty() ? int{kExitOk}
-                                  : report({Code::kConflict, "run `kraken runtime configure` to make these changes"});
+    return changes->files.empty() ? kExitOk
+                                  : failure({Code::kConflict, "run `kraken runtime configure` to make these changes"});
   }
 
-  int configure() {
+  Outcome configure() {
     if (!arguments_.until_stopped) {
       const auto done = configure_once();
-      if (!done) return report(done.error());
+      if (!done) return failure(done.error());
       return has_conflicts_ ? kExitFailed : kExitOk;
     }
     block_stop_signals();
     for (;;) {
       auto done = configure_once();
-      if (!done && done.error().code != Code::kUnavailable) return report(done.error());
+      if (!done && done.error().code != Code::kUnavailable) return failure(done.error());
       is_repeating_ = is_repeating_ || done;
       if (done) done = restart_once();
       if (done) done = release_pods();
@@ -108,14 +166,14 @@ class RuntimeCommand {
     }
   }
 
-  int remove() {
+  Outcome remove() {
     if (arguments_.until_stopped) block_stop_signals();
     const auto changes = plan(nullptr);
-    if (!changes) return report(changes.error());
-    if (const auto done = apply(changes->files, std::nullopt); !done) return report(done.error());
+    if (!changes) return failure(changes.error());
+    if (const auto done = apply(changes->files, std::nullopt); !done) return failure(done.error());
     if (!changes->conflicts.empty()) return kExitFailed;
     if (std::ranges::all_of(runtimes(), [this](const Runtime& one) { return files_.written(one.name).empty(); }))
-      if (const auto done = files_.save_choices(std::nullopt); !done) return report(done.error());
+      if (const auto done = files_.save_choices(std::nullopt); !done) return failure(done.error());
     flush_output();
     if (arguments_.until_stopped) wait_for_stop();
     return kExitOk;
@@ -126,7 +184,8 @@ class RuntimeCommand {
     if (const auto probed = is_repeating_ ? Result<>() : probe_agent(arguments_.port); !probed)
       return fail(Code::kUnavailable, "no agent serves pulls on port {}: {}", arguments_.port, probed.error().detail);
     const auto& chosen = arguments_.registries;
-    const auto listed = Caller(net::Servers::kNamedOrAgents).get("127.0.0.1", arguments_.port, "/registries");
+    const auto listed = Caller(net::Servers::kNamedOrAgents)
+                            .get("127.0.0.1", arguments_.port, std::string(api::kAgentApi.registries.path));
     return select_registries(files_, arguments_.port, listed, {chosen.begin(), chosen.end()},
                              chosen.empty() || arguments_.adds_cluster_list);
   }
@@ -145,8 +204,8 @@ class RuntimeCommand {
     if (is_repeating_ && changes.files.empty()) return changes;
     if (selection != nullptr) std::ranges::copy(selection->notes, std::back_inserter(changes.notes));
     for (const Error& conflict : changes.conflicts) report(conflict);
-    for (const std::string& note : changes.notes) fmt::print("{}\n", note);
-    std::ranges::for_each(changes.files, print_difference);
+    for (const std::string& note : changes.notes) out_.print("{}\n", note);
+    for (const FileChange& change : changes.files) print_difference(change, out_);
     return changes;
   }
 
@@ -159,8 +218,8 @@ class RuntimeCommand {
     KR_CHECK(apply_changes(files_, changes));
     for (const FileChange& change : changes)
       if (const auto other = snapshotter_activation(change.path); other || needs_activation(change.path))
-        fmt::print("{}: to apply the change, {}\n", change.runtime->name, other.value_or(change.runtime->activation));
-    if (!is_repeating_ || !changes.empty()) fmt::print("Files changed: {}\n", changes.size());
+        out_.print("{}: to apply the change, {}\n", change.runtime->name, other.value_or(change.runtime->activation));
+    if (!is_repeating_ || !changes.empty()) out_.print("Files changed: {}\n", changes.size());
     return {};
   }
 
@@ -178,7 +237,7 @@ class RuntimeCommand {
     if (!path) is_restarting_ = false;
     if (!path || !arguments_.restarts || is_restarting_) return {};
     KR_CHECK(restart_runtime(arguments_.root + arguments_.socket));
-    fmt::print("Restarting the runtime to apply {}\n", *path);
+    out_.print("Restarting the runtime to apply {}\n", *path);
     is_restarting_ = true;
     return {};
   }
@@ -195,91 +254,39 @@ class RuntimeCommand {
 
   RuntimeArguments arguments_;
   HostFiles files_;
+  Printer& out_;
   bool has_conflicts_ = false;
   bool is_repeating_ = false;
   bool is_restarting_ = false;
 };
 
-std::string registry_problem(const std::string& name) {
-  const auto valid = config::check_registry_name(name);
-  return valid || name == config::kEveryRegistry || name == "_default" ? "" : valid.error().detail;
+template <Outcome (RuntimeCommand::*verb)()>
+Outcome act_on_host(const RuntimeArguments& arguments, Printer& out) {
+  auto files = HostFiles::open(arguments.root);
+  if (!files) return failure(files.error());
+  return (RuntimeCommand(arguments, *std::move(files), out).*verb)();
 }
 
 }  // namespace
 }  // namespace runtime
 
-void add_runtime(CLI::App& app, Invocation& invocation) {
+Commands runtime_commands() {
+  using runtime::act_on_host;
   using runtime::RuntimeCommand;
-  CLI::App* parent = add_command(app, "runtime", "Make container runtimes pull through this host's agent", kSetupGroup);
-  parent->require_subcommand(1);
-  auto arguments = std::make_shared<runtime::RuntimeArguments>();
-  const auto add = [&](const char* name, const char* help, int (RuntimeCommand::*verb)(), const char* footer) {
-    CLI::App* command = add_command(*parent, name, help);
-    command->add_option("--runtime", arguments->runtimes, "Act on these runtimes (default: all that are installed)")
-        ->check(CLI::IsMember({"containerd", "docker", "podman", "crio", "k3s", "rke2"}));
-    command->add_option("--root", arguments->root, "Find the host's files under this directory")
-        ->check(CLI::ExistingDirectory);
-    command->footer(footer);
-    command->callback([&invocation, arguments, verb] {
-      invocation.run = [arguments, verb] {
-        auto files = runtime::HostFiles::open(arguments->root);
-        return files ? (RuntimeCommand(*arguments, *std::move(files)).*verb)() : report(files.error());
-      };
-    });
-    return command;
-  };
-  CLI::App* check = add("check", "Check the agent and the runtimes' mirror settings", &RuntimeCommand::check,
-                        "Example:\n  kraken runtime check\n\nExits with 1 if a file needs a "
-                        "change, and with 4 if the agent is not serving.");
-  CLI::App* configure =
-      add("configure", "Add the agent as a registry mirror, keeping the original files", &RuntimeCommand::configure,
-          "Example:\n  kraken runtime configure --registry docker.io quay.io\n\nExits with 4 "
-          "and changes nothing if the agent is not serving.\nExits with 1 and changes nothing if a mirror could break "
-          "a pull.");
-  CLI::App* remove = add(
-      "remove", "Restore the files that `configure` changed", &RuntimeCommand::remove,
-      "Example:\n  kraken runtime remove\n\nExits with 1 if it left a file that another program has changed since.");
-  for (CLI::App* command : {check, configure}) {
-    command
-        ->add_option("--registry", arguments->registries,
-                     "Mirror exactly these registries, or * for all (default: the cluster's list and the last ones "
-                     "given, or else docker.io)")
-        ->delimiter(',')
-        ->check(runtime::registry_problem);
-    command->add_flag("--with-cluster-list", arguments->adds_cluster_list,
-                      "Mirror the cluster's list in addition to --registry");
-    command->add_option("--port", arguments->port, "Use the agent on this port (default: agent.registry_port)");
-  }
-  for (CLI::App* command : {configure, remove}) {
-    command->add_flag("--yes", arguments->yes, "Do not ask for confirmation");
-    command->add_flag(
-        "--until-stopped", arguments->until_stopped,
-        "Run as a DaemonSet's container: wait for the agent, follow the cluster's list, and exit only on SIGTERM");
-  }
-  configure
-      ->add_option("--remove-taint", arguments->taint,
-                   "Remove this taint from the Kubernetes node $HOST_NAME once the mirror is ready")
-      ->needs(configure->get_option("--until-stopped"));
-  configure->add_option("--socket", arguments->socket,
-                        "Keep the taint until this socket of the runtime is newer than the files that need a restart");
-  configure
-      ->add_flag("--restart", arguments->restarts,
-                 "If a change needs it, end the process behind --socket so that its supervisor restarts it")
-      ->needs("--socket", "--until-stopped");
-
-  add_runtime_unpack(*parent, invocation);
-
-  auto daemon_set = std::make_shared<std::string>();
-  CLI::App* wait = add_command(
-      *parent, "wait", "Wait in a pod until a DaemonSet of the Helm chart is ready on every worker that responds");
-  wait->add_option("daemonset", *daemon_set, "Name of the DaemonSet")->required();
-  wait->footer("Example:\n  kraken runtime wait kraken-cleanup\n\nExits with 4 after three minutes.");
-  wait->callback([&invocation, daemon_set] {
-    invocation.run = [daemon_set] {
-      const auto ready = wait_for_daemon_set(*daemon_set, std::chrono::minutes(3));
-      return ready ? int{kExitOk} : report(ready.error());
-    };
-  });
+  return {command_group("runtime", "Make container runtimes pull through this host's agent"),
+          command<&act_on_host<&RuntimeCommand::check>, runtime::CheckArguments>(
+              "runtime check", "Check the agent and the runtimes' mirror settings",
+              "Example:\n  kraken runtime check\n\n"
+              "Exits with 1 if a file needs a change, and with 4 if the agent is not serving."),
+          command<&act_on_host<&RuntimeCommand::configure>, runtime::ConfigureArguments>(
+              "runtime configure", "Add the agent as a registry mirror, keeping the original files",
+              "Example:\n  kraken runtime configure --registry docker.io quay.io\n\n"
+              "Exits with 4 and changes nothing if the agent is not serving.\n"
+              "Exits with 1 and changes nothing if a mirror could break a pull."),
+          command<&act_on_host<&RuntimeCommand::remove>, runtime::RemoveArguments>(
+              "runtime remove", "Restore the files that `configure` changed",
+              "Example:\n  kraken runtime remove\n\n"
+              "Exits with 1 if it left a file that another program has changed since.")};
 }
 
 }  // namespace kraken::tools

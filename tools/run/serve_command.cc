@@ -5,12 +5,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <CLI/CLI.hpp>
 #include <csignal>
 #include <nlohmann/json.hpp>
 #include <thread>
 
 #include "config/registry_name.h"
+#include "src/api/registry.h"
 #include "src/base/file.h"
 #include "src/base/private_folder.h"
 #include "tools/caller.h"
@@ -28,11 +28,30 @@ using namespace std::chrono_literals;
 constexpr const char* kLoopback = "127.0.0.1";
 constexpr Duration kStartMax = 2min;
 
+Result<> check_mirror(const std::string& name) { return config::check_mirror_name(name); }
+Result<> check_own_name(const std::string& name) { return config::check_registry_name(name); }
+
 struct ServeArguments {
   std::string data;
   std::vector<std::string> mirrors;
   std::vector<std::string> names;
-  std::string listen = kLoopback;
+  bool all_addresses = false;
+
+  void declare(Options& options) {
+    options.add("--data", data, arg::kDirectory, "Keep the data in this directory (default: ~/.local/share/kraken)");
+    options
+        .add("--mirror", mirrors, {.name = "MIRROR", .check = check_mirror},
+             "Cache this registry, such as docker.io or http://HOST:PORT (repeatable)")
+        .one_at_a_time();
+    options
+        .add("--name", names, {.name = "NAME", .check = check_own_name},
+             "Also answer to this DNS name, as HOST[:PORT] (repeatable)")
+        .one_at_a_time();
+    options.add(
+        "--all-addresses", all_addresses,
+        "Listen beyond loopback, as a container must. Sets access.open: anyone who can connect may push and delete");
+  }
+  std::string listen() const { return all_addresses ? "0.0.0.0" : kLoopback; }
 };
 
 Result<fs::path> data_directory(const std::string& given) {
@@ -53,14 +72,14 @@ std::string prefix_of(const std::string& mirror) {
 }
 
 json node_settings(const fs::path& data, const ServeArguments& arguments) {
-  json node{{"node", {{"host", arguments.listen}, {"label", "origin0"}}},
+  json node{{"node", {{"host", arguments.listen()}, {"label", "origin0"}}},
             {"hashstate", {{kLoopback, {{"label", "origin0"}, {"weight", 100}}}}},
             {"metadata", {{"path", data / "metadata"}, {"reserve", "128MB"}, {"ballast", "16MB"}}},
             {"blobs", {{"path", data / "blobs"}, {"reserve", "256MB"}}},
             {"tls", {{"server", {{"disabled", true}}}}},
             {"registry", {{"names", {"localhost:5000"}}, {"mirrors", arguments.mirrors}}}};
   for (const std::string& name : arguments.names) node["registry"]["names"].push_back(name);
-  if (arguments.listen != kLoopback) node["access"]["open"] = true;
+  if (arguments.all_addresses) node["access"]["open"] = true;
   for (const std::string& mirror : arguments.mirrors) {
     if (mirror == config::kEveryRegistry) continue;
     std::string expression = "^";
@@ -72,7 +91,7 @@ json node_settings(const fs::path& data, const ServeArguments& arguments) {
 }
 
 json agent_settings(const fs::path& data, const ServeArguments& arguments) {
-  return {{"agent", {{"host", arguments.listen}}},
+  return {{"agent", {{"host", arguments.listen()}}},
           {"cluster", {{"hosts", {kLoopback}}}},
           {"store", {{"path", data / "agent"}, {"reserve", "512MB"}}},
           {"tls", {{"server", {{"disabled", true}}}}}};
@@ -121,7 +140,7 @@ class Daemon {
   /// False: a signal came first.
   Result<bool> wait_until_ready(Caller& caller) {
     for (const MonotonicTime end = system_clock().monotonic() + kStartMax;; std::this_thread::sleep_for(20ms)) {
-      const auto ready = caller.get(kLoopback, port_, "/readyz", 1s);
+      const auto ready = caller.get(kLoopback, port_, std::string(api::kProbes.node_readyz.path), 1s);
       KR_CHECK(check_running());
       if (ready) return true;
       if (stops_within(0s)) return false;
@@ -145,8 +164,8 @@ class Daemon {
   pid_t process_ = 0;
 };
 
-void print_addresses(const fs::path& data, const ServeArguments& arguments) {
-  fmt::print(
+void print_addresses(const fs::path& data, const ServeArguments& arguments, Printer& out) {
+  out.print(
       "Kraken is ready, without TLS or authentication. Ctrl-C stops it.\n\n"
       "  Push     localhost:5000\n  Pull     localhost:16000\n  Console  http://localhost:14002/\n  Data     "
       "{}\n\nNext:\n",
@@ -154,19 +173,19 @@ void print_addresses(const fs::path& data, const ServeArguments& arguments) {
   const auto mirror =
       std::ranges::find_if(arguments.mirrors, [](const auto& one) { return one != config::kEveryRegistry; });
   if (mirror == arguments.mirrors.end()) {
-    fmt::print(
+    out.print(
         "  docker tag IMAGE localhost:5000/demo/app:v1\n  docker push localhost:5000/demo/app:v1\n  docker pull "
         "localhost:16000/demo/app:v1\n");
   } else {
     const std::string prefix = prefix_of(*mirror);
-    fmt::print("  docker pull localhost:16000/{}/{}\n", prefix,
-               prefix == "docker.io" ? "library/alpine:3" : "REPOSITORY:TAG");
+    out.print("  docker pull localhost:16000/{}/{}\n", prefix,
+              prefix == "docker.io" ? "library/alpine:3" : "REPOSITORY:TAG");
   }
-  fmt::print("  kraken status\n");
+  out.print("  kraken status\n");
   flush_output();
 }
 
-Result<> serve(const ServeArguments& arguments) {
+Result<> serve(const ServeArguments& arguments, Printer& out) {
   block_stop_signals();
   KR_TRY(const fs::path data, data_directory(arguments.data));
   Caller caller;
@@ -184,7 +203,7 @@ Result<> serve(const ServeArguments& arguments) {
     KR_CHECK(agent.start(agent_settings(data, arguments)));
     KR_TRY(runs, agent.wait_until_ready(caller));
   }
-  if (runs) print_addresses(data, arguments);
+  if (runs) print_addresses(data, arguments, out);
   while (runs && !stops_within(1s)) {
     KR_CHECK(node.check_running());
     KR_CHECK(agent.check_running());
@@ -195,36 +214,13 @@ Result<> serve(const ServeArguments& arguments) {
   return {};
 }
 
+Outcome run_trial(const ServeArguments& arguments, Printer& out) { return outcome_of(serve(arguments, out), "serve"); }
+
 }  // namespace
 
-void add_serve(CLI::App& app, Invocation& invocation) {
-  const auto arguments = std::make_shared<ServeArguments>();
-  CLI::App* command = add_command(app, "serve", "Try Kraken: run a node and an agent on this machine", kSetupGroup);
-  command->add_option("--data", arguments->data, "Keep the data in this directory (default: ~/.local/share/kraken)");
-  command
-      ->add_option("--mirror", arguments->mirrors,
-                   "Cache this registry, such as docker.io or http://HOST:PORT (repeatable)")
-      ->allow_extra_args(false)
-      ->check([](const std::string& name) {
-        const auto checked = config::check_mirror_name(name);
-        return checked ? std::string() : checked.error().detail;
-      });
-  command->add_option("--name", arguments->names, "Also answer to this DNS name, as HOST[:PORT] (repeatable)")
-      ->allow_extra_args(false)
-      ->check([](const std::string& name) {
-        const auto checked = config::check_registry_name(name);
-        return checked ? std::string() : checked.error().detail;
-      });
-  command->add_flag_callback(
-      "--all-addresses", [arguments] { arguments->listen = "0.0.0.0"; },
-      "Listen beyond loopback, as a container must. Sets access.open: anyone who can connect may push and delete");
-  command->footer("Example:\n  kraken serve --mirror docker.io");
-  command->callback([&invocation, arguments] {
-    invocation.run = [arguments] {
-      const auto served = serve(*arguments);
-      return served ? int{kExitOk} : report(served.error(), "serve");
-    };
-  });
+Commands serve_commands() {
+  return {command<run_trial, ServeArguments>("serve", "Try Kraken: run a node and an agent on this machine",
+                                             "Example:\n  kraken serve --mirror docker.io")};
 }
 
 }  // namespace kraken::tools

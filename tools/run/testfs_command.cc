@@ -1,12 +1,11 @@
-#include <cstdio>
+// kraken testfs: a file server that stands in for a storage backend.
 
-#include <CLI/CLI.hpp>
+#include <cstdio>
 
 #include "http/browsers.h"
 #include "http/errors.h"
 #include "http/server.h"
 #include "src/base/file.h"
-#include "src/net/certificates.h"
 #include "src/net/file_pool.h"
 #include "src/net/listen.h"
 #include "src/net/loop.h"
@@ -17,29 +16,31 @@
 namespace kraken::tools {
 namespace {
 
-struct Words {
+struct TestfsArguments {
   std::string host = "127.0.0.1";
   std::uint16_t port = 14000;
   std::string folder = "/tmp/kraken-testfs";
+
+  void declare(Options& options) {
+    options.add("--host", host, arg::kHost, "Bind this loopback address").shows_default();
+    options.add("--port", port, "Bind this port; 0 picks a free one").shows_default();
+    options.add("--root", folder, arg::kDirectory, "Store files in this directory").shows_default();
+  }
 };
 
-int serve(const Words& words) {
+Outcome serve_files(const TestfsArguments& arguments, Printer& out) {
   block_stop_signals();
-  if (auto allowed = net::check_bind(words.host, false); !allowed) return report(allowed.error());
-  if (auto made = file::make_folders(words.folder); !made) return report(made.error());
-  const auto no_certificates = net::Certificates::open({}, "testfs");
-  if (!no_certificates) return report(no_certificates.error());
-  const http::OwnNames names(**no_certificates);
+  if (auto allowed = net::check_bind(arguments.host, false); !allowed) return failure(allowed.error());
+  if (auto made = file::make_folders(arguments.folder); !made) return failure(made.error());
   http::Security security;
-  // It has no list of names, so it takes any.
-  security.rules.push_back(http::browser_rule({names, {}, [](const http::Operation&) { return false; }}));
+  security.rules.push_back(http::cross_site_rule());  // It has no list of names, so it takes any.
   net::Loops loops(1, "testfs");
   net::FilePool pool(2, 256);
   http::Router router;
-  add_testfs_routes(router, words.folder, pool);
+  add_testfs_routes(router, arguments.folder, pool);
   http::Server server(loops, pool, std::move(router), http::Limits{}, http::plain_error, "testfs", std::move(security));
-  if (auto bound = server.listen(words.host, words.port); !bound) return report(bound.error());
-  fmt::print("kraken testfs: http://{}:{} serves {}\n", words.host, server.port(), words.folder);
+  if (auto bound = server.listen(arguments.host, arguments.port); !bound) return failure(bound.error());
+  out.print("kraken testfs: http://{}:{} serves {}\n", arguments.host, server.port(), arguments.folder);
   std::fflush(stdout);
   wait_for_stop();
   server.stop(std::chrono::seconds(5));
@@ -49,14 +50,11 @@ int serve(const Words& words) {
 
 }  // namespace
 
-void add_testfs(CLI::App& app, Invocation& invocation) {
-  auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(app, "testfs", "Run an HTTP file server as a storage backend for development and tests", kOtherGroup);
-  command->add_option("--host", words->host, "Bind this loopback address")->capture_default_str();
-  command->add_option("--port", words->port, "Bind this port; 0 picks a free one")->capture_default_str();
-  command->add_option("--root", words->folder, "Store files in this directory")->capture_default_str();
-  command->footer("Example:\n  kraken testfs --root /tmp/files &\n  curl -d hello http://127.0.0.1:14000/files/a/b");
-  command->callback([&invocation, words] { invocation.run = [words] { return serve(*words); }; });
+Commands testfs_commands() {
+  return {command<serve_files, TestfsArguments>(
+      "testfs", "Run an HTTP file server as a storage backend for development and tests",
+      "Example:\n  kraken testfs --root /tmp/files &\n"
+      "  curl -d hello http://127.0.0.1:14000/files/a/b")};
 }
 
 }  // namespace kraken::tools

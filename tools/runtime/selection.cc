@@ -1,6 +1,8 @@
 #include "tools/runtime/selection.h"
 
 #include "config/registry_name.h"
+#include "src/api/messages/names.h"
+#include "src/base/json_fields.h"
 #include "storage/backend/factory.h"
 
 namespace kraken::tools::runtime {
@@ -8,47 +10,33 @@ namespace {
 
 using Names = std::set<std::string>;
 
-struct ClusterList {
-  Names registries;
-  Names names;
-  Names upstreams;
-  bool rejects_unknown = false;
-};
-
 struct Choices {
   Names registries;
   Names own;  // have stood for the cluster, so the host's images may be named after them
+  void fields(this auto& s, auto each) { KR_REQUIRED(own, registries) }
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Choices, registries, own)
 
-Result<ClusterList> parse_list(const Result<std::string>& text) {
+Result<api::MirroredRegistries> parse_list(const Result<std::string>& text) {
   if (!text && text.error().code != Code::kNotFound)
     return fail(Code::kUnavailable, "cannot get the cluster's registries: {}", text.error().detail);
-  try {
-    const auto list = nlohmann::json::parse(text.value_or(""));
-    return ClusterList{list.at("registries"), list.at("names"), list.at("upstreams"), list.at("rejects_unknown")};
-  } catch (const nlohmann::json::exception&) {
-    return fail(Code::kUnavailable,
-                "the agent returned no list of registries; check that neither it nor its servers are Uber Kraken's");
-  }
+  if (auto list = parse_message<api::MirroredRegistries>(text.value_or(""))) return list;
+  return fail(Code::kUnavailable,
+              "the agent returned no list of registries; check that neither it nor its servers are Uber Kraken's");
 }
 
 Result<Choices> read_choices(const HostFiles& files) {
   KR_TRY(const Content text, files.read_choices());
   if (!text) return Choices();
-  try {
-    return nlohmann::json::parse(*text).get<Choices>();
-  } catch (const nlohmann::json::exception&) {
-    return fail(Code::kCorrupt,
-                "the saved list of registries is invalid; run `kraken runtime remove`, then configure again");
-  }
+  if (auto choices = parse_message<Choices>(*text)) return choices;
+  return fail(Code::kCorrupt,
+              "the saved list of registries is invalid; run `kraken runtime remove`, then configure again");
 }
 
 }  // namespace
 
 Result<Selection> select_registries(const HostFiles& files, std::uint16_t port, const Result<std::string>& listed,
                                     Names chosen, bool adds_cluster_list) {
-  KR_TRY(const ClusterList cluster, parse_list(listed));
+  KR_TRY(const api::MirroredRegistries cluster, parse_list(listed));
   KR_TRY(const Choices before, read_choices(files));
   if (chosen.empty()) chosen = before.registries;
   if (chosen.empty() && cluster.registries.empty()) chosen = {kDockerHub};
@@ -79,7 +67,7 @@ Result<Selection> select_registries(const HostFiles& files, std::uint16_t port, 
                                           mirror.is_own(host) ? "the cluster's own images keep answering for it"
                                                               : "the agent serves none of its images"));
   }
-  selection.choices = nlohmann::json(after).dump(2) + "\n";
+  selection.choices = message_text(after, 2) + "\n";
   return selection;
 }
 

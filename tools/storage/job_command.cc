@@ -1,24 +1,37 @@
 // kraken job: lists, follows and cancels background jobs.
 
-#include <CLI/CLI.hpp>
 #include <thread>
 
 #include "src/api/messages/jobs.h"
 #include "src/base/printable.h"
 #include "tools/admin_session.h"
+#include "tools/command.h"
+#include "tools/image_names.h"
 
 namespace kraken::tools {
 namespace job_command {
 namespace {
 
-struct Arguments {
+struct JobId {
   std::string id;
+
+  void declare(Options& options) { options.add("id", id, arg::kText, "Job ID").required(); }
+};
+
+struct ShowJobArguments : JobId {
   bool watch = false;
+
+  void declare(Options& options) {
+    options.add("--watch", watch, "Wait until the job has ended");
+    JobId::declare(options);
+  }
 };
 
 std::string time_of(std::int64_t ms) { return ms == 0 ? "-" : to_rfc3339(WallTime(std::chrono::milliseconds(ms))); }
 std::string cell(const std::string& text) { return text.empty() ? "-" : printable(text); }
-std::string title_of(const auto& job) { return cell(job.kind + (job.subject.empty() ? "" : " " + job.subject)); }
+std::string title_of(const auto& job) {
+  return cell(job.kind + (job.subject.empty() ? "" : " " + pod_name(job.subject)));
+}
 
 std::string progress_of(const jobs::Record& job) {
   if (job.total != 0) return fmt::format("{} of {} {}", job.done, job.total, job.phase);
@@ -27,78 +40,68 @@ std::string progress_of(const jobs::Record& job) {
 
 std::string result_of(const jobs::Record& job) {
   std::vector<std::string> parts;
-  if (!job.error.empty()) parts.push_back(job.error);
+  if (!job.error.empty()) parts.push_back(quote_node(job.error));
   for (const auto& [name, count] : job.counts)
     if (count != 0) parts.push_back(fmt::format("{}={}", name, count));
   return cell(fmt::to_string(fmt::join(parts, ", ")));
 }
 
 std::string job_table(const std::vector<jobs::Record>& records) {
-  std::vector<std::vector<std::string>> rows{{"ID", "JOB", "STATE", "NODE", "BY", "STARTED", "PROGRESS", "RESULT"}};
+  Rows rows{{"ID", "JOB", "STATE", "NODE", "BY", "STARTED", "PROGRESS", "RESULT"}};
   for (const jobs::Record& job : records)
     rows.push_back({job.id, title_of(job) + (job.dry_run ? " (dry run)" : ""), name(job.state), cell(job.node),
                     cell(job.by), time_of(job.started_ms), progress_of(job), result_of(job)});
   return format_table(rows);
 }
 
-Result<int> list(const Arguments& /*arguments*/, const AdminSession& session) {
+Outcome list(const AdminSession& session) {
   KR_TRY(const auto listing, session.call(api::kJobs.list()));
-  std::vector<std::vector<std::string>> rows{{"SCHEDULE", "EVERY", "LAST", "NEXT"}};
+  Rows rows{{"SCHEDULE", "EVERY", "LAST", "NEXT"}};
   for (const jobs::ScheduleStatus& one : listing.schedules)
     rows.push_back({title_of(one), human_duration(static_cast<double>(one.interval_ms) / 1000), time_of(one.last_ms),
                     one.paused.empty() ? time_of(one.next_ms) : "paused: " + one.paused});
-  session.print_message("job_ls", listing, job_table(listing.jobs) + "\n" + format_table(rows));
-  return kExitOk;
+  return session.document("job_ls", listing, job_table(listing.jobs) + "\n" + format_table(rows));
 }
 
-/// Prints the job once it has ended or `timeout` has passed.
-Result<jobs::State> print_job(const AdminSession& session, std::string_view schema, const std::string& id,
-                              Duration timeout) {
+/// Returns the job once it has ended or `timeout` has passed.
+Result<jobs::Record> wait_for_job(const AdminSession& session, const std::string& id, Duration timeout,
+                                  const Printer& out) {
   const MonotonicTime began = system_clock().monotonic();
   for (std::string shown;; std::this_thread::sleep_for(std::chrono::seconds(1))) {
-    KR_TRY(const auto job, session.call(api::kJobs.get({id})));
-    if (!job.is_active() || system_clock().monotonic() - began >= timeout) {
-      session.print_message(schema, job, job_table({job}));
-      return job.state;
-    }
+    KR_TRY(jobs::Record job, session.call(api::kJobs.get({id})));
+    if (!job.is_active() || system_clock().monotonic() - began >= timeout) return job;
     const std::string line = job.phase.empty() ? result_of(job) : progress_of(job);
-    if (session.output == Output::kTable && std::exchange(shown, line) != line)
-      fmt::print(stderr, "{}: {}\n", title_of(job), line);
+    if (std::exchange(shown, line) != line) out.progress(title_of(job) + ": " + line);
   }
 }
 
-Result<int> show(const Arguments& arguments, const AdminSession& session) {
-  KR_TRY(const auto state,
-         print_job(session, "job_show", arguments.id, arguments.watch ? Duration::max() : Duration()));
-  return state <= jobs::State::kSuccess ? kExitOk : kExitFailed;
+Outcome show(const ShowJobArguments& arguments, const AdminSession& session, const Printer& out) {
+  KR_TRY(const jobs::Record job,
+         wait_for_job(session, arguments.id, arguments.watch ? Duration::max() : Duration(), out));
+  return {session.document("job_show", job, job_table({job})),
+          job.state <= jobs::State::kSuccess ? kExitOk : kExitFailed};
 }
 
-Result<int> cancel(const Arguments& arguments, const AdminSession& session) {
+Outcome cancel(const JobId& arguments, const AdminSession& session, const Printer& out) {
   KR_CHECK(session.call(api::kJobs.cancel({arguments.id})));
-  KR_TRY(const auto state, print_job(session, "job_cancel", arguments.id, std::chrono::seconds(30)));
-  if (state <= jobs::State::kRunning)
-    return fail(Code::kUnavailable, "the job has not stopped yet; check its node with `kraken status`");
-  return kExitOk;
+  KR_TRY(const jobs::Record job, wait_for_job(session, arguments.id, std::chrono::seconds(30), out));
+  Value shown = session.document("job_cancel", job, job_table({job}));
+  if (job.state > jobs::State::kRunning) return shown;
+  return failure({Code::kUnavailable, "the job has not stopped yet; check its node with `kraken status`"}).after(shown);
 }
 
 }  // namespace
 }  // namespace job_command
 
-void add_job(CLI::App& app, Invocation& invocation) {
-  CLI::App* parent = add_command(app, "job", "List, follow and cancel background jobs", kStorageGroup);
-  parent->require_subcommand(1);
-  const auto arguments = std::make_shared<job_command::Arguments>();
-  const auto add = [&](const char* verb, const char* help, const char* example, auto run) {
-    const auto bound = [arguments, run](const AdminSession& session) { return run(*arguments, session); };
-    return add_admin_command(*parent, invocation, verb, help, bound)
-        ->footer(fmt::format("Example:\n  kraken job {} {}", verb, example));
-  };
-  add("ls", "List running and recent jobs, and the schedules", "-o json", job_command::list)->alias("list");
-  CLI::App* show = add("show", "Show a job; exit with code 1 if it failed or was cancelled", "5f0c2a9e41d7b368 --watch",
-                       job_command::show);
-  show->add_flag("--watch", arguments->watch, "Wait until the job has ended");
-  CLI::App* cancel = add("cancel", "Stop a job, without undoing its work", "5f0c2a9e41d7b368", job_command::cancel);
-  for (CLI::App* command : {show, cancel}) command->add_option("id", arguments->id, "Job ID")->required();
+Commands job_commands() {
+  return {command_group("job", "List, follow and cancel background jobs"),
+          command<job_command::list>("job ls", "List running and recent jobs, and the schedules",
+                                     "Example:\n  kraken job ls -o json"),
+          command<job_command::show, job_command::ShowJobArguments>(
+              "job show", "Show a job; exit with code 1 if it failed or was cancelled",
+              "Example:\n  kraken job show 5f0c2a9e41d7b368 --watch"),
+          command<job_command::cancel, job_command::JobId>("job cancel", "Stop a job, without undoing its work",
+                                                           "Example:\n  kraken job cancel 5f0c2a9e41d7b368")};
 }
 
 }  // namespace kraken::tools

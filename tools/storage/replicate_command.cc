@@ -1,8 +1,6 @@
 // kraken replicate: what another cluster or registry lacks of what it ought to have, and has it sent.
 
-#include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
-
+#include "src/base/json_fields.h"
 #include "tools/admin_session.h"
 #include "tools/command.h"
 #include "tools/job_follower.h"
@@ -10,49 +8,63 @@
 namespace kraken::tools {
 namespace {
 
-using json = nlohmann::ordered_json;
+struct ReplicateArguments {
+  api::Upkeep::Remote request;
 
-using Words = api::Upkeep::Remote;
-
-void show(bool dry_run, Output output, const json& line) {
-  if (output == Output::kJson) {
-    fmt::print("{}\n", line.dump(-1, ' ', false, json::error_handler_t::replace));
-  } else if (line.contains("compared")) {
-    const int different = line.value("different", 0);
-    fmt::print("{} compared, {} differ{}\n", line.value("compared", 0), different,
-               dry_run || different == 0 ? "" : "; replication is queued, follow it with `kraken status`");
-  } else if (line.contains("value")) {
-    const std::string there = line.value("there", "");
-    fmt::print("{}: local {}, remote {}\n", line.value("value", ""), line.value("here", ""),
-               there.empty() ? "missing" : there);
+  void declare(Options& options) {
+    options
+        .add("--remote", request.remote, arg::text("REMOTE"),
+             "Select the target by its name under `remotes` in the node configuration")
+        .required();
+    options.add("--dry-run", request.dry_run, "List the differences without replicating");
   }
-  flush_output();
+};
+
+struct RemoteDifference {
+  std::string value{}, here{}, there{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(value) KR_SPARSE(here, there) }
+};
+
+struct ComparisonTotals {
+  std::uint64_t compared = 0, different = 0;
+  void fields(this auto& s, auto each) { KR_REQUIRED(compared) KR_SPARSE(different) }
+};
+
+struct ComparisonError {
+  std::string error{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(error) }
+};
+
+std::string difference_text(const RemoteDifference& one) {
+  return fmt::format("{}: local {}, remote {}\n", one.value, one.here, one.there.empty() ? "missing" : one.there);
 }
 
-int run(const Words& words, const AdminSession& cluster) {
-  const Output output = cluster.output;
-  const auto done =
-      follow_job(cluster, api::kUpkeep.replicate(words), "compared", std::bind_front(show, words.dry_run, output));
-  if (done) return kExitOk;
-  show(words.dry_run, output, {{"error", done.error().detail}});
-  return report(done.error(), "replicate");
+Result<Value> compare_with_remote(const api::Upkeep::Remote& request, const AdminSession& cluster, Printer& out) {
+  const auto print_difference = [&out](const std::string& line) {
+    out.emit(job_line(line, difference_text));
+    flush_output();
+  };
+  KR_TRY(const std::string last, follow_job(cluster, api::kUpkeep.replicate(request), "compared", print_difference));
+  KR_TRY(const auto totals, parse_message<ComparisonTotals>(last));
+  const bool is_queued = !request.dry_run && totals.different != 0;
+  return Value{fmt::format("{} compared, {} differ{}\n", totals.compared, totals.different,
+                           is_queued ? "; replication is queued, follow it with `kraken status`" : ""),
+               last};
+}
+
+Outcome replicate_now(const ReplicateArguments& arguments, const AdminSession& cluster, Printer& out) {
+  const auto totals = compare_with_remote(arguments.request, cluster, out);
+  if (totals) return *totals;
+  return failure(totals.error(), "replicate").after({"", message_text(ComparisonError{totals.error().detail})});
 }
 
 }  // namespace
 
-void add_replicate(CLI::App& app, Invocation& invocation) {
-  auto words = std::make_shared<Words>();
-  CLI::App* command = add_admin_command(
-      app, invocation, "replicate", "Replicate missing content to another cluster or registry",
-      [words](AdminSession& cluster) { return run(*words, cluster); }, kStorageGroup);
-  command
-      ->add_option("--remote", words->remote, "Select the target by its name under `remotes` in the node configuration")
-      ->required();
-  command->add_flag("--dry-run", words->dry_run, "List the differences without replicating");
-  command->footer(
-      "Example:\n"
-      "  kraken replicate --remote tokyo --dry-run\n\n"
-      "Nodes also do this automatically every six hours. See docs/guides/replication.md.");
+Commands replicate_commands() {
+  return {command<replicate_now, ReplicateArguments>(
+      "replicate", "Replicate missing content to another cluster or registry",
+      "Example:\n  kraken replicate --remote tokyo --dry-run\n\n"
+      "Nodes also do this automatically every six hours. See docs/guides/replication.md.")};
 }
 
 }  // namespace kraken::tools

@@ -1,11 +1,9 @@
 // kraken retention: the rules that delete old tags and manifests.
 
-#include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
-
 #include "config/expression.h"
 #include "config/values.h"
 #include "src/api/messages/retention.h"
+#include "src/base/json_fields.h"
 #include "src/base/printable.h"
 #include "tools/admin_session.h"
 #include "tools/command.h"
@@ -17,72 +15,91 @@
 namespace kraken::tools {
 namespace {
 
-using json = nlohmann::ordered_json;
+struct ApplyRulesArguments {
+  std::string pattern;
+  bool dry_run = false, yes = false;
 
-struct Words {
-  bool dry_run = false;
-  bool yes = false;
+  void declare(Options& options) {
+    options.add("--dry-run", dry_run, "List what would be deleted without deleting it");
+    options.add("--yes", yes, "Skip the confirmation prompt");
+    options.add("pattern", pattern, arg::kImage, "Limit it to these repositories; a team's administrator must");
+  }
+};
+
+struct RuleArguments {
   api::Teams::Retention rule;
+
+  void declare(Options& options) {
+    options.add("pattern", rule.repositories, arg::kImage, "The repositories of the rule").required();
+  }
 };
 
-struct Sum {
-  std::uint64_t tags = 0;
-  std::uint64_t manifests = 0;
+struct SetRuleArguments : RuleArguments {
+  void declare(Options& options) {
+    RuleArguments::declare(options);
+    options.add("--tags", rule.tags, arg::kPattern, "Regular expression of the tags that it may delete; '.*' for all");
+    options.add("--newest", rule.newest, "Keep this many of those tags in each repository").needs("--tags");
+    options.add("--pushed-within", rule.pushed_within, arg::kPeriod, "Keep those that were pushed within this period")
+        .needs("--tags");
+    options.add("--pulled-within", rule.pulled_within, arg::kPeriod, "Keep those that were pulled within this period")
+        .needs("--tags");
+    options.add("--untagged", rule.untagged, arg::kPeriod, "Delete images without a tag this long after their push");
+    options.add("--replace", rule.replace, "Replace the rule that the pattern has");
+  }
+};
+
+struct ExpiredImage {
+  std::string repository{}, manifest{}, tag{};
+  double pushed_s = 0;
+  std::optional<double> pulled_s{};
+  bool cached = false;
+  void fields(this auto& s, auto each) { KR_SPARSE(repository, manifest, tag, pushed_s, pulled_s, cached) }
+};
+
+struct ExpiredTotals {
+  std::uint64_t tags = 0, manifests = 0;
   bool more = false;
-  std::string str() const {
-    const auto count = [](std::uint64_t number, std::string_view what) {
-      return fmt::format("{} {}{}", number, what, number == 1 ? "" : "s");
-    };
-    return count(tags, "tag") + " and " + count(manifests, "manifest");
-  }
+  std::string summary() const { return plural(tags, "tag") + " and " + plural(manifests, "manifest"); }
+  void fields(this auto& s, auto each) { KR_REQUIRED(tags) KR_SPARSE(manifests, more) }
 };
 
-void show(const json& gone, Output output) {
-  if (output == Output::kJson) {
-    fmt::print("{}\n", gone.dump());
-  } else {
-    const std::string repository = gone.value("repository", "");
-    const std::string manifest = gone.value("manifest", "");
-    const std::string name = gone.contains("tag")
-                                 ? fmt::format("{}:{} ({})", repository, gone.value("tag", ""), manifest)
-                                 : fmt::format("{}@{}", repository, manifest);
-    const std::string pulled =
-        gone.contains("pulled_s") ? fmt::format(", pulled {} ago", human_duration(gone.value("pulled_s", 0.0))) : "";
-    fmt::print("{}, {} {} ago{}\n", name, gone.contains("cached") ? "cached" : "pushed",
-               human_duration(gone.value("pushed_s", 0.0)), pulled);
-  }
-  flush_output();
+std::string expired_text(const ExpiredImage& image) {
+  const std::string name = image.tag.empty() ? fmt::format("{}@{}", image.repository, image.manifest)
+                                             : fmt::format("{}:{} ({})", image.repository, image.tag, image.manifest);
+  const std::string pulled = image.pulled_s ? fmt::format(", pulled {} ago", human_duration(*image.pulled_s)) : "";
+  return fmt::format("{}, {} {} ago{}\n", name, image.cached ? "cached" : "pushed", human_duration(image.pushed_s),
+                     pulled);
 }
 
-Result<Sum> ask_node(const AdminSession& cluster, const std::string& pattern, bool dry_run, Output output, bool shows) {
-  Sum sum;
-  const auto take = [&](const json& said) {
-    if (said.contains("tags"))
-      sum = {said.value("tags", sum.tags), said.value("manifests", sum.manifests), said.value("more", false)};
-    else if (shows)
-      show(said, output);
+/// Without `out`, the images are not printed.
+Result<ExpiredTotals> follow_retention(const AdminSession& cluster, const std::string& pattern, bool dry_run,
+                                       Printer* out) {
+  const auto print_image = [out](const std::string& line) {
+    if (out != nullptr) out->emit(job_line(line, expired_text));
+    flush_output();
   };
-  KR_CHECK(follow_job(
-      cluster, pattern.empty() ? api::kUpkeep.retention({dry_run}) : api::kUpkeep.team_retention({pattern, dry_run}),
-      "tags", take));
-  return sum;
+  const auto start =
+      pattern.empty() ? api::kUpkeep.retention({dry_run}) : api::kUpkeep.team_retention({pattern, dry_run});
+  KR_TRY(const std::string totals, follow_job(cluster, start, "tags", print_image));
+  return parse_message<ExpiredTotals>(totals);
 }
 
-int run(const Words& words, const AdminSession& cluster) {
-  const Output output = cluster.output;
-  const bool asks = !words.dry_run && !words.yes;
-  auto sum = ask_node(cluster, words.rule.repositories, words.dry_run || asks, output, true);
-  if (!sum) return report(sum.error(), "retention run");
+Outcome apply_rules(const ApplyRulesArguments& arguments, const AdminSession& cluster, Printer& out) {
+  const bool asks = !arguments.dry_run && !arguments.yes;
+  auto sum = follow_retention(cluster, arguments.pattern, arguments.dry_run || asks, &out);
+  if (!sum) return failure(sum.error(), "retention run");
   if (asks && sum->tags + sum->manifests > 0) {
-    const auto answer = confirm("Delete " + sum->str() + "?");
-    if (!answer) return report(answer.error(), "retention run");
-    if (!*answer) return report(Error{Code::kConflict, "nothing was deleted"});
-    sum = ask_node(cluster, words.rule.repositories, false, output, false);
-    if (!sum) return report(sum.error(), "retention run");
+    const auto answer = confirm("Delete " + sum->summary() + "?");
+    if (!answer) return failure(answer.error(), "retention run");
+    if (!*answer) return failure({Code::kConflict, "nothing was deleted"});
+    sum = follow_retention(cluster, arguments.pattern, false, nullptr);
+    if (!sum) return failure(sum.error(), "retention run");
   }
-  if (output != Output::kJson) fmt::print("{} {}\n", sum->str(), words.dry_run ? "would be deleted" : "deleted");
-  if (sum->more) fmt::print(stderr, "kraken: more remain; run the command again\n");
-  return sum->more && !words.dry_run ? kExitPartial : kExitOk;
+  Outcome outcome(
+      only_as_text(fmt::format("{} {}\n", sum->summary(), arguments.dry_run ? "would be deleted" : "deleted")),
+      sum->more && !arguments.dry_run ? kExitPartial : kExitOk);
+  if (sum->more) outcome.notes.emplace_back("kraken: more remain; run the command again");
+  return outcome;
 }
 
 /// The node checks the same, unless it is of 0.6.0.
@@ -107,69 +124,47 @@ Result<> check_new_rule(const api::Teams::Retention& rule, const AdminSession& c
   return {};
 }
 
-Result<int> set_rule(const std::shared_ptr<Words>& words, const AdminSession& cluster) {
-  KR_CHECK(check_new_rule(words->rule, cluster));
-  KR_TRY(const auto applied, cluster.call(api::kTeams.set_retention(words->rule)));
-  return print_applied(cluster, "retention", applied,
-                       fmt::format("The rule for {0} applies 24 hours after its last change. To see what it deletes: "
-                                   "kraken retention run --dry-run '{0}'\n",
-                                   words->rule.repositories));
+Outcome set_rule(const RuleArguments& arguments, const AdminSession& cluster) {
+  KR_CHECK(check_new_rule(arguments.rule, cluster));
+  KR_TRY(const auto applied, cluster.call(api::kTeams.set_retention(arguments.rule)));
+  return applied_change(cluster, "retention", applied,
+                        fmt::format("The rule for {0} applies 24 hours after its last change. To see what it deletes: "
+                                    "kraken retention run --dry-run '{0}'\n",
+                                    pod_name(arguments.rule.repositories)));
 }
 
-Result<int> remove_rule(const std::shared_ptr<Words>& words, const AdminSession& cluster) {
-  KR_TRY(const auto applied, cluster.call(api::kTeams.remove_retention(words->rule)));
-  return print_removed(cluster, "retention", applied, words->rule.repositories + " has no stored retention rule\n");
+Outcome remove_rule(const RuleArguments& arguments, const AdminSession& cluster) {
+  KR_TRY(const auto applied, cluster.call(api::kTeams.remove_retention(arguments.rule)));
+  return applied_removal(cluster, "retention", applied,
+                         pod_name(arguments.rule.repositories) + " has no stored retention rule\n");
 }
 
-Result<int> list_rules(const AdminSession& cluster) {
+Outcome list_rules(const AdminSession& cluster) {
   KR_TRY(const auto all, cluster.call(api::kTeams.retention_rules()));
   const auto period = [](std::uint64_t seconds) {
     return seconds == 0 ? "-" : human_duration(static_cast<double>(seconds));
   };
-  std::vector<std::vector<std::string>> rows{
-      {"REPOSITORIES", "TAGS", "NEWEST", "PUSHED WITHIN", "PULLED WITHIN", "UNTAGGED", "SET BY"}};
+  Rows rows{{"REPOSITORIES", "TAGS", "NEWEST", "PUSHED WITHIN", "PULLED WITHIN", "UNTAGGED", "SET BY"}};
   for (const tasks::StoredRetention& rule : all.rules)
-    rows.push_back({rule.repositories, rule.tags.empty() ? "-" : printable(rule.tags),
+    rows.push_back({pod_name(rule.repositories), rule.tags.empty() ? "-" : printable(rule.tags),
                     rule.newest == 0 ? "-" : std::to_string(rule.newest), period(rule.pushed_within_s),
                     period(rule.pulled_within_s), period(rule.untagged_s), rule.by});
-  cluster.print_message("retention.ls", all, format_table(rows));
-  return kExitOk;
+  return cluster.document("retention.ls", all, format_table(rows));
 }
 
 }  // namespace
 
-void add_retention(CLI::App& app, Invocation& invocation) {
-  CLI::App* retention = add_command(app, "retention", "Apply retention rules to old tags and manifests", kStorageGroup);
-  retention->require_subcommand(1);
-  auto words = std::make_shared<Words>();
-  CLI::App* command = add_admin_command(*retention, invocation, "run",
-                                        "Delete expired tags and manifests now; nodes also do this every six hours",
-                                        [words](AdminSession& cluster) { return run(*words, cluster); });
-  command->add_flag("--dry-run", words->dry_run, "List what would be deleted without deleting it");
-  command->add_flag("--yes", words->yes, "Skip the confirmation prompt");
-  api::Teams::Retention& rule = words->rule;
-  command->add_option("pattern", rule.repositories, "Limit it to these repositories; a team's administrator must")
-      ->type_name(kImageName);
-  command->footer("Examples:\n  kraken retention run --dry-run\n  kraken retention run --yes 'team-a/**'");
-
-  CLI::App* set =
-      add_admin_command(*retention, invocation, "set", "Store a rule, which applies after those of the configuration",
-                        std::bind_front(set_rule, words))
-          ->footer("Example:\n  kraken retention set 'team-a/**' --tags 'pr-.*' --newest 20 --untagged 7d");
-  CLI::App* remove =
-      add_admin_command(*retention, invocation, "rm", "Remove a stored rule", std::bind_front(remove_rule, words))
-          ->footer("Example:\n  kraken retention rm 'team-a/**'");
-  for (CLI::App* change : {set, remove})
-    change->add_option("pattern", rule.repositories, "The repositories of the rule")->type_name(kImageName)->required();
-  CLI::Option* tags =
-      set->add_option("--tags", rule.tags, "Regular expression of the tags that it may delete; '.*' for all");
-  set->add_option("--newest", rule.newest, "Keep this many of those tags in each repository")->needs(tags);
-  set->add_option("--pushed-within", rule.pushed_within, "Keep those that were pushed within this period")->needs(tags);
-  set->add_option("--pulled-within", rule.pulled_within, "Keep those that were pulled within this period")->needs(tags);
-  set->add_option("--untagged", rule.untagged, "Delete images without a tag this long after their push");
-  set->add_flag("--replace", rule.replace, "Replace the rule that the pattern has");
-  add_admin_command(*retention, invocation, "ls", "List the stored rules", list_rules)
-      ->footer("Example:\n  kraken retention ls");
+Commands retention_commands() {
+  return {command_group("retention", "Apply retention rules to old tags and manifests"),
+          command<apply_rules, ApplyRulesArguments>(
+              "retention run", "Delete expired tags and manifests now; nodes also do this every six hours",
+              "Examples:\n  kraken retention run --dry-run\n  kraken retention run --yes 'team-a/**'"),
+          command<set_rule, SetRuleArguments>(
+              "retention set", "Store a rule, which applies after those of the configuration",
+              "Example:\n  kraken retention set 'team-a/**' --tags 'pr-.*' --newest 20 --untagged 7d"),
+          command<remove_rule, RuleArguments>("retention rm", "Remove a stored rule",
+                                              "Example:\n  kraken retention rm 'team-a/**'"),
+          command<list_rules>("retention ls", "List the stored rules", "Example:\n  kraken retention ls")};
 }
 
 }  // namespace kraken::tools

@@ -1,17 +1,19 @@
 // kraken task ls: what the cluster has still to do, and what it waits for.
 
-#include <CLI/CLI.hpp>
-#include <cstdio>
-
 #include "src/api/messages/upkeep.h"
-#include "tools/admin_session.h"
 #include "tools/command.h"
+#include "tools/image_names.h"
+#include "tools/status_session.h"
 
 namespace kraken::tools {
 namespace {
 
-struct Words {
+struct TaskArguments {
   std::uint32_t limit = 50;
+
+  void declare(Options& options) {
+    options.add("-n,--limit", limit, "Limit the number of tasks").range(1, 1000).shows_default();
+  }
 };
 
 /// Backend -> why it takes nothing, as its nodes say.
@@ -29,47 +31,35 @@ std::string subject_of(const admin::PendingTask& task) {
   return text.empty() ? digest : text + "@" + digest;
 }
 
-int list(const Words& words, AdminSession& cluster) {
-  auto answer = cluster.call(api::kUpkeep.tasks({words.limit}));
-  if (!answer) return report(answer.error(), "task ls");
+Outcome list_tasks(const TaskArguments& arguments, const AdminSession& cluster) {
+  auto answer = cluster.call(api::kUpkeep.tasks({arguments.limit}));
+  if (!answer) return failure(answer.error(), "task ls");
   admin::PendingTasks& found = *answer;
-  const auto failing = failing_backends(cluster.status().value_or(admin::ClusterStatus()));
+  const auto failing = failing_backends(StatusSession(cluster).status().value_or(admin::ClusterStatus()));
   for (admin::PendingTask& task : found.tasks) {
     const auto why = failing.find(task.backend);
     if (task.error.empty() && why != failing.end()) task.error = why->second;
   }
-  if (cluster.output == Output::kJson) {
-    fmt::print("{}\n", message_text(found, 2));
-    return kExitOk;
-  }
-  std::vector<std::vector<std::string>> rows{{"age", "kind", "object", "target", "reason"}};
+  Rows rows{{"age", "kind", "object", "target", "reason"}};
   for (const admin::PendingTask& task : found.tasks)
-    rows.push_back({human_duration(task.age_s), task.kind, subject_of(task),
-                    task.backend.empty() ? task.target : task.backend, task.error});
-  if (rows.size() > 1) fmt::print("{}", format_table(rows));
+    rows.push_back({human_duration(task.age_s), task.kind, pod_name(subject_of(task)),
+                    pod_name(task.backend.empty() ? task.target : task.backend), quote_node(task.error)});
+  std::string text = rows.size() > 1 ? format_table(rows) : "";
   std::string counts;
   for (const auto& [kind, count] : found.kinds)
     counts += fmt::format("{}{} {}", counts.empty() ? "" : ", ", count, kind);
-  fmt::print("{}{}\n", counts.empty() ? "No pending tasks" : counts, found.more ? ", and more" : "");
-  return kExitOk;
+  append_to(text, "{}{}\n", counts.empty() ? "No pending tasks" : counts, found.more ? ", and more" : "");
+  return value_of(found, text);
 }
 
 }  // namespace
 
-void add_task(CLI::App& app, Invocation& invocation) {
-  CLI::App* task = add_command(app, "task", "Inspect background tasks", kStorageGroup);
-  task->require_subcommand(1);
-  auto words = std::make_shared<Words>();
-  CLI::App* command =
-      add_admin_command(*task, invocation, "ls", "List the oldest pending tasks and why they are waiting",
-                        [words](AdminSession& cluster) { return list(*words, cluster); });
-  command->add_option("-n,--limit", words->limit, "Limit the number of tasks")
-      ->check(CLI::Range(1, 1000))
-      ->capture_default_str();
-  command->footer(
-      "Examples:\n"
-      "  kraken task ls --host 10.0.0.1\n\n"
-      "Most tasks finish quickly. A delayed task shows its reason, such as an unreachable backend or node.");
+Commands task_commands() {
+  return {command_group("task", "Inspect background tasks"),
+          command<list_tasks, TaskArguments>(
+              "task ls", "List the oldest pending tasks and why they are waiting",
+              "Examples:\n  kraken task ls --host 10.0.0.1\n\n"
+              "Most tasks finish quickly. A delayed task shows its reason, such as an unreachable backend or node.")};
 }
 
 }  // namespace kraken::tools
