@@ -20,7 +20,7 @@ class AskedTest : public testing::Test {
  protected:
   void write(const char* name, const std::string& text) { std::ofstream(folder_.path() / name) << text; }
 
-  std::vector<std::string> places(const std::string& host = "", Asked asked = Asked::kAnyNode) {
+  std::vector<std::string> places(const std::string& host = "", ServerKind asked = ServerKind::kAnyNode) {
     Surroundings here{.folder = folder_.path(),
                       .environment = {},
                       .identity = {.hostname = "app1", .addresses = {"127.0.0.1", "10.0.0.11"}}};
@@ -42,8 +42,8 @@ class AskedTest : public testing::Test {
 };
 
 TEST_F(AskedTest, TagCommandsFallBackToThePortForClients) {
-  EXPECT_THAT(places("registry", Asked::kCatalog), ElementsAre("registry:14002", "registry:5000"));
-  EXPECT_THAT(places("registry:443", Asked::kCatalog), ElementsAre("registry:443"));
+  EXPECT_THAT(places("registry", ServerKind::kCatalog), ElementsAre("registry:14002", "registry:5000"));
+  EXPECT_THAT(places("registry:443", ServerKind::kCatalog), ElementsAre("registry:443"));
 }
 
 constexpr const char* kNode = R"(
@@ -60,8 +60,8 @@ tls: {server: {disabled: true}}
 
 TEST_F(AskedTest, LoopbackWhereNothingSaysMore) {
   EXPECT_THAT(places(), ElementsAre("127.0.0.1:14002"));
-  EXPECT_THAT(places("", Asked::kPush), ElementsAre("127.0.0.1:15000"));
-  EXPECT_THAT(places("", Asked::kPull), ElementsAre("127.0.0.1:16000", "127.0.0.1:15000"));
+  EXPECT_THAT(places("", ServerKind::kPush), ElementsAre("127.0.0.1:15000"));
+  EXPECT_THAT(places("", ServerKind::kPull), ElementsAre("127.0.0.1:16000", "127.0.0.1:15000"));
 }
 
 TEST_F(AskedTest, TheWordGoesBeforeTheEnvironmentAndThatBeforeTheFile) {
@@ -77,22 +77,22 @@ TEST_F(AskedTest, TheWordGoesBeforeTheEnvironmentAndThatBeforeTheFile) {
 TEST_F(AskedTest, ANodesOwnFile) {
   write("node.yaml", kNode);
   // The unit has KRAKEN_HOST, the shell has not: loopback, and what the hashstate calls this host.
-  EXPECT_THAT(places("", Asked::kOwnNode), ElementsAre("127.0.0.1:24002", "app1.example.com:24002"));
+  EXPECT_THAT(places("", ServerKind::kOwnNode), ElementsAre("127.0.0.1:24002", "app1.example.com:24002"));
   EXPECT_THAT(places(), ElementsAre("127.0.0.1:24002", "app1.example.com:24002", "node2:24002"));
-  EXPECT_THAT(places("", Asked::kPush), ElementsAre("127.0.0.1:15000", "app1.example.com:15000", "node2:15000"));
+  EXPECT_THAT(places("", ServerKind::kPush), ElementsAre("127.0.0.1:15000", "app1.example.com:15000", "node2:15000"));
   // What binds every address is no address to dial.
   environment_["KRAKEN_HOST"] = "0.0.0.0";
-  EXPECT_THAT(places("", Asked::kOwnNode), ElementsAre("127.0.0.1:24002", "app1.example.com:24002"));
+  EXPECT_THAT(places("", ServerKind::kOwnNode), ElementsAre("127.0.0.1:24002", "app1.example.com:24002"));
 }
 
 TEST_F(AskedTest, AnAgentsOwnFileTellsItsCluster) {
   write("agent.yaml", kAgent);
   EXPECT_THAT(places(), ElementsAre("node1:14002", "node2:14002"));
-  EXPECT_THAT(places("", Asked::kPull), ElementsAre("127.0.0.1:16000", "node1:15000", "node2:15000"));
+  EXPECT_THAT(places("", ServerKind::kPull), ElementsAre("127.0.0.1:16000", "node1:15000", "node2:15000"));
   // The address that the agent binds is no node.
   environment_["KRAKEN_HOST"] = "10.0.0.11";
   EXPECT_THAT(places(), ElementsAre("node1:14002", "node2:14002"));
-  EXPECT_THAT(places("", Asked::kPull), ElementsAre("10.0.0.11:16000", "node1:15000", "node2:15000"));
+  EXPECT_THAT(places("", ServerKind::kPull), ElementsAre("10.0.0.11:16000", "node1:15000", "node2:15000"));
   // That of another host is.
   environment_["KRAKEN_HOST"] = "node2";
   EXPECT_THAT(places(), ElementsAre("node2:14002"));

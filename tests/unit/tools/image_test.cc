@@ -4,7 +4,6 @@
 #include <map>
 #include <sstream>
 
-#include <CLI/CLI.hpp>
 #include <gtest/gtest.h>
 #include <nlohmann/json.hpp>
 
@@ -12,7 +11,7 @@
 #include "src/core/manifest.h"
 #include "tests/unit/http/http_fixture.h"
 #include "tests/unit/temporary_folder.h"
-#include "tools/command.h"
+#include "tools/command_line.h"
 
 namespace kraken::tools {
 namespace {
@@ -54,13 +53,9 @@ class ImageTest : public http::ServerTest {
   }
 
   int run(std::vector<std::string> words) {
-    CLI::App app("test", "kraken");
-    Invocation invocation;
-    add_push(app, invocation);
-    add_pull(app, invocation);
-    std::reverse(words.begin(), words.end());
-    app.parse(std::move(words));
-    return invocation.run();
+    CommandLine command_line;
+    if (const auto code = command_line.parse(std::move(words))) return *code;
+    return command_line.run();
   }
   std::string where() const { return fmt::format("127.0.0.1:{}/library/app:v1", port()); }
 

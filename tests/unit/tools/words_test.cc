@@ -5,6 +5,7 @@
 
 #include "tools/caller.h"
 #include "tools/command.h"
+#include "tools/words.h"
 
 namespace kraken::tools {
 namespace {
