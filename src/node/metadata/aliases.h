@@ -15,12 +15,7 @@ namespace kraken::metadata {
 net::Task<Digest> content_of(Client& client, DigestName name);
 /// REQUIRES: both are of the same bytes.
 net::Task<> put_alias(Client& client, DigestName name, Digest content);
-/// Gives the SHA-256 to what a manifest of the repository names otherwise, each digest once. Where one of the names
-/// stands for nothing, returns all references that are not there; images that the repository's indexes may lack are
-/// left out.
-net::Task<std::vector<DigestName>> translate(Client& client, Repository repository,
-                                             std::vector<Descriptor>& references);
-/// A reference as the manifest names it, after `translate`.
+/// A reference as the manifest names it, after catalog::translate.
 DigestName written_as(const Digest& digest, const std::vector<Descriptor>& references);
 /// After a push of the manifest by that name: answers by these tags carry it, until they are pushed otherwise.
 net::Task<> name_pushed(Client& client, Repository repository, Digest manifest, std::vector<TagName> tags,

@@ -84,7 +84,8 @@ net::Task<std::string> Available::EitherPort::query(ShardId shard, std::string q
     if (own) {
       if (believes(own->age, waited, patience, lacked)) {
         lack_.found(waits_out_election_);
-        if (!stale || stale->age < own->age) stale = Staleness{.index = own->index, .age = own->age};
+        if (own->age > oldest_) stale = own->staleness();
+        oldest_ = std::max(oldest_, own->age);
         co_return std::move(own->result);
       }
     } else if (own.error().code == Code::kCancelled) {

@@ -3,7 +3,7 @@
 // word, which says how old it may be. For requests whose sender would rather have an old tag than none (`node.tags`).
 //
 //   Available metadata(metadata_);                                  // one a request; outlives its reads
-//   KR_CO_TRY(auto found, co_await metadata.client().get_tag(..));
+//   KR_CO_TRY(auto found, co_await metadata.client().tags.get(..));
 //   if (metadata.stale()) ..                                        // how old the oldest of its answers may be
 //
 // An election is no lack of a quorum, so a replica is believed only after three election timeouts without a leader.
@@ -45,7 +45,7 @@ class Available {
 
   /// Made when it is first asked for: a request that reads strictly pays nothing for it.
   Client& client();
-  /// None: every answer was linearizable. `age` is Duration::max() where it is not known.
+  /// None: every answer was linearizable.
   const std::optional<Staleness>& stale() const { return port_.stale; }
 
  private:
@@ -65,6 +65,7 @@ class Available {
     QuorumLack& lack_;
     const Duration patience_;
     const bool waits_out_election_;
+    Duration oldest_ = Duration::min();  // the age in `stale`
   };
 
   const Client& strict_;

@@ -21,9 +21,4 @@ net::Task<typename Q::Answer> ask(Client& client, ShardId shard, Q question, Rea
   co_return answer_in<typename Q::Answer>(bytes);
 }
 
-template <class Q>
-net::Task<typename Q::Answer> Client::ask(ShardId shard, Q query, Read read) {
-  return metadata::ask(*this, shard, std::move(query), read);
-}
-
 }  // namespace kraken::metadata

@@ -4,9 +4,8 @@
 #include <set>
 
 #include "src/node/metadata/aliases.h"
-#include "src/node/metadata/catalog.h"
 #include "src/node/metadata/client_ask.h"
-#include "src/node/metadata/lost.h"
+#include "src/node/metadata/pages.h"
 
 namespace kraken::metadata {
 
@@ -16,16 +15,13 @@ std::optional<Digest> subject_of(std::string_view tag) {
   return digest ? std::optional(*digest) : std::nullopt;
 }
 
-namespace {
-
-net::Task<ImageParts> find_parts(Client& client, Repository repository, Digest root, bool imports) {
+net::Task<ImageParts> known_parts_of(Client& client, Repository repository, Digest root, FindManifest find_listed) {
   ImageParts parts;
   std::set<Digest> seen{root};
   // Each with whether an imported index lists it. Only those can still be missing from the catalog.
   for (std::deque<std::pair<Digest, bool>> open{{root, false}}; !open.empty(); open.pop_front()) {
     const auto [digest, is_lazy] = open.front();
-    auto lookup = is_lazy && imports ? find_manifest(client, repository, digest, Intent::kChange, true)
-                                     : client.get_manifest(repository, digest);
+    auto lookup = is_lazy && find_listed ? find_listed(digest) : client.manifests.get(repository, digest);
     KR_CO_TRY(auto found, co_await std::move(lookup));
     if (!found.row || found.row->opaque()) {
       if (found.row || digest != root) parts.blobs.push_back(digest);
@@ -45,33 +41,12 @@ net::Task<ImageParts> find_parts(Client& client, Repository repository, Digest r
   co_return parts;
 }
 
-}  // namespace
-
-net::Task<ImageParts> parts_of(Client& client, Repository repository, Digest root) {
-  return find_parts(client, std::move(repository), root, true);
-}
-
-net::Task<ImageParts> known_parts_of(Client& client, Repository repository, Digest root) {
-  return find_parts(client, std::move(repository), root, false);
-}
-
-net::Task<> import_stored_parts(Client& client, Repository repository, ManifestRow index) {
-  if (!Manifest::is_index_type(index.media_type)) co_return Result<>();
-  for (const Digest& part : index.references) {
-    KR_CO_TRY(const auto stored, co_await client.get_blob(part, false, Read::kLocal));
-    if (stored.readable() && !is_lost(*stored.row))
-      KR_CO_CHECK(co_await find_manifest(client, repository, part, Intent::kChange, true));
-  }
-  co_return Result<>();
-}
-
 net::Task<std::vector<Digest>> referrers_of(Client& client, Repository repository, DigestName subject) {
   std::vector<Digest> found;
-  for (std::optional<Digest> after;; after = found.back()) {
-    KR_CO_TRY(const auto page, co_await client.list_referrers(repository, subject.key(), after));
-    for (const auto& referrer : page.referrers) found.push_back(referrer.manifest);
-    if (!page.more || page.referrers.empty()) co_return found;
-  }
+  const Pages pages(client, client.shards().of(repository), state::ListReferrers{repository, subject.key(), {}},
+                    Read::kLinearizable);
+  KR_CO_CHECK(co_await for_each_row(pages, [&](const auto& referrer) { found.push_back(referrer.manifest); }));
+  co_return found;
 }
 
 net::Task<std::vector<state::NamedTag>> attached_tags(Client& client, Repository repository, Digest subject) {
@@ -81,18 +56,18 @@ net::Task<std::vector<state::NamedTag>> attached_tags(Client& client, Repository
 net::Task<std::vector<state::NamedTag>> tags_of(Client& client, Repository repository, std::string prefix) {
   const std::uint32_t limit = prefix.empty() ? state::kPageMax : 16;
   std::vector<state::NamedTag> found;
-  for (std::string after = prefix.substr(0, prefix.empty() ? 0 : prefix.size() - 1);;) {
-    KR_CO_TRY(auto page, co_await client.list_tags(repository, after, limit));
+  const std::string before_first = prefix.substr(0, prefix.empty() ? 0 : prefix.size() - 1);
+  for (auto pages = tag_pages(client, repository, limit, before_first); pages.has_next();) {
+    KR_CO_TRY(auto page, co_await pages.next());
     for (state::NamedTag& tag : page.tags) {
-      after = tag.tag.str();
-      if (after.starts_with(prefix)) {
+      if (tag.tag.str().starts_with(prefix)) {
         found.push_back(std::move(tag));
-      } else if (after > prefix) {
+      } else if (tag.tag.str() > prefix) {
         co_return found;
       }
     }
-    if (!page.more || page.tags.empty()) co_return found;
   }
+  co_return found;
 }
 
 net::Task<Sha512Names> sha512_names(Client& client, std::string text, std::string media_type) {

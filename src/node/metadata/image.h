@@ -7,6 +7,7 @@
 //
 // Threads: any loop. The client outlives each call.
 
+#include <functional>
 #include <map>
 
 #include "src/node/metadata/client.h"
@@ -26,13 +27,10 @@ struct ImageParts {
   std::vector<Digest> blobs;     // everything else, each once
   std::vector<Digest> absent{};  // those of them that an imported index lists, and the catalog lacks
 };
-/// Empty if the repository lacks `root`.
-net::Task<ImageParts> parts_of(Client& client, Repository repository, Digest root);
-/// The same without importing anything, so that no backend is asked. For whatever removes content.
-net::Task<ImageParts> known_parts_of(Client& client, Repository repository, Digest root);
-/// Imports those manifests of an index that the nodes store and the catalog lacks. Such a blob may have no manifest
-/// row.
-net::Task<> import_stored_parts(Client& client, Repository repository, ManifestRow index);
+using FindManifest = std::function<net::Task<ManifestFound>(Digest)>;
+/// The result is empty if the repository lacks `root`. No backend is asked, which suits whatever removes content,
+/// unless `find_listed` does so for the manifests of an imported index (catalog::parts_of).
+net::Task<ImageParts> known_parts_of(Client& client, Repository repository, Digest root, FindManifest find_listed = {});
 
 net::Task<std::vector<Digest>> referrers_of(Client& client, Repository repository, DigestName subject);
 net::Task<std::vector<state::NamedTag>> attached_tags(Client& client, Repository repository, Digest subject);

@@ -16,8 +16,11 @@
 #include "src/base/clock.h"
 #include "src/node/metadata/state/shards.h"
 #include "src/net/task.h"
+#include "src/registry/content/consistency.h"
 
 namespace kraken::metadata {
+
+using content::Staleness;
 
 enum class Read : std::uint8_t { kLinearizable, kLocal };
 
@@ -27,6 +30,8 @@ struct StaleAnswer {
   std::string result;
   std::uint64_t index = 0;
   Duration age{};
+
+  Staleness staleness() const { return {.age = age == Duration::max() ? std::nullopt : std::optional(age), .index = index}; }
 };
 
 class Port {

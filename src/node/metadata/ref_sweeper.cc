@@ -9,7 +9,7 @@ namespace {
 
 // The command ended the task, unless there was no such reference any more: then it still stands.
 net::Task<> end_task(Client& client, ShardId shard, state::Task task) {
-  auto ended = co_await client.finish_task(shard, task.key, task.row.revision);
+  auto ended = co_await client.tasks.finish(shard, task.key, task.row.revision);
   if (!ended && ended.error().code == Code::kNotFound) co_return Result<>();
   co_return ended;
 }
@@ -29,11 +29,11 @@ net::Task<Swept> verify_ref(Client& client, state::Task task) {
     // Time stands still in a quiet shard.
     KR_CO_TRY(const Duration now, co_await client.tick(there));
     const Duration wait = std::max<Duration>(row.push.time + state::kPushIdLimit - now, std::chrono::seconds(1));
-    KR_CO_CHECK(co_await client.postpone_task(here, task.key, row.revision, wait, ""));
+    KR_CO_CHECK(co_await client.tasks.postpone(here, task.key, row.revision, wait, ""));
     co_return Swept::kLater;
   }
   if (decision == state::Sweep::kRemove) {
-    KR_CO_CHECK(co_await client.unref(row.digest, ref));
+    KR_CO_CHECK(co_await client.blobs.unref(row.digest, ref));
   } else {
     state::Verified command{row.digest, ref};
     KR_CO_TRY(const auto outcome, co_await client.propose(command));
@@ -46,7 +46,7 @@ net::Task<Swept> verify_ref(Client& client, state::Task task) {
 net::Task<Swept> remove_refs(Client& client, state::Task task) {
   const state::RefName ref{task.row.repository, task.row.manifest, task.row.push};
   std::vector<net::Task<>> removals;
-  for (const Digest& digest : task.row.digests) removals.push_back(client.unref(digest, ref));
+  for (const Digest& digest : task.row.digests) removals.push_back(client.blobs.unref(digest, ref));
   const auto removed = co_await net::parallel(std::move(removals), kRefsAtOnce);
   for (const auto& one : removed) KR_CO_CHECK(one);
   const ShardId shard = client.shards().of(task.row.repository);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "src/node/metadata/catalog.h"
 #include "src/node/metadata/client_ask.h"
 
 namespace kraken::metadata {
@@ -31,16 +30,6 @@ net::Task<TagHistory> recorded_history(Client& client, QualifiedTag name) {
     history.events.push_back({row.revision, row.digest, row.change});
   }
   co_return history;
-}
-
-net::Task<TagHistory> tag_history(Client& client, QualifiedTag name) {
-  auto imported = co_await prepare_tag_change(client, name.repository, name.tag);
-  if (Importer* const importer = client.options().importer; imported && importer != nullptr)
-    imported = co_await importer->history(name);
-  KR_CO_TRY(TagHistory history, co_await recorded_history(client, name));
-  if (!history.events.empty()) co_return history;  // also during the backend's outage
-  KR_CO_CHECK(imported);
-  co_return fail(Code::kNotFound, "tag {} has no history", name.str());
 }
 
 net::Task<> expire_tag_history(Client& client, ShardId shard, Duration keep) {

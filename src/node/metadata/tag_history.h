@@ -20,11 +20,8 @@ struct TagHistory {
   std::uint64_t version() const;
 };
 
-/// What the catalog has, which may be nothing.
+/// Returns what the rows have, which may be nothing. Catalog::history also asks the backend.
 net::Task<TagHistory> recorded_history(Client& client, QualifiedTag name);
-/// The same after asking the tag's backend.
-/// kNotFound: the tag neither exists nor has a history.
-net::Task<TagHistory> tag_history(Client& client, QualifiedTag name);
 
 /// Erases the shard's values that are older than `keep`.
 net::Task<> expire_tag_history(Client& client, ShardId shard, Duration keep);

@@ -1,0 +1,99 @@
+#include "src/node/catalog/backends/upstream_lists.h"
+
+#include <algorithm>
+
+#include "src/base/log.h"
+#include "src/net/deadline.h"
+#include "storage/backend/backends.h"
+
+namespace kraken::catalog {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration kFirstPatience = 8s;  // without a list to fall back on
+constexpr Duration kRefreshPatience = 1s;
+constexpr Duration kRetryAfter = 15s;
+constexpr Duration kListingMax = 30min;
+constexpr Duration kKeptFor = std::chrono::days(30);
+constexpr std::size_t kPage = 1000;
+constexpr std::size_t kNamesMax = 200'000;
+constexpr std::size_t kShortMax = 100;
+
+MonotonicTime now() { return system_clock().monotonic(); }
+
+/// Registries without the referrers API answer in many ways.
+bool means_no_list(Code code, std::string_view prefix) {
+  return code == Code::kNotFound || code == Code::kUnsupported ||
+         (code == Code::kInvalidArgument && !prefix.ends_with("/tags/"));
+}
+
+net::Task<UpstreamList> fetch(const backend::Place& place, std::string prefix) {
+  const auto all = std::make_shared<std::vector<std::string>>();
+  while (all->size() <= kNamesMax) {
+    auto names = co_await place.backend->names(prefix, all->empty() ? "" : all->back(), kPage);
+    if (!names && all->empty() && means_no_list(names.error().code, prefix)) co_return UpstreamList{all, false};
+    if (!names) co_return std::unexpected(std::move(names).error());
+    all->insert(all->end(), names->begin(), names->end());
+    if (names->size() < kPage) co_return UpstreamList{all};
+  }
+  co_return fail(Code::kTooLarge, "the list has more than {} names", kNamesMax);
+}
+
+}  // namespace
+
+std::optional<UpstreamLists::Kept> UpstreamLists::find(const std::string& key) const {
+  const WallTime time = system_clock().wall();
+  return short_.find(key, time).or_else([&] { return long_.find(key, time); });
+}
+
+Duration UpstreamLists::period_of(const Kept& kept) const {
+  const auto pages = static_cast<Duration::rep>(kept.list.names->size() / kPage + 1);
+  return std::max<Duration>(ttl_, pages * 1s);
+}
+
+void UpstreamLists::keep(const std::string& key, Kept kept) {
+  const WallTime time = system_clock().wall();
+  const bool is_short = kept.list.names->size() <= kShortMax;
+  (is_short ? short_ : long_).add(key, kept, time + kKeptFor, time);
+  (is_short ? long_ : short_).add(key, std::move(kept), time, time);
+}
+
+net::Task<> UpstreamLists::refresh(const backend::Place& place, std::string prefix, std::string key) {
+  auto list = co_await net::with_deadline(kListingMax, fetch(place, prefix), "the listing");
+  if (list) {
+    keep(key, {*std::move(list), now()});
+    co_return Result<>();
+  }
+  log::info("blobs.backend_not_listed", "backend={} list={} error=\"{}\"", place.name, prefix, list.error().detail);
+  if (auto kept = find(key)) {
+    kept->failed = now();
+    keep(key, *std::move(kept));
+  }
+  co_return std::unexpected(std::move(list).error());
+}
+
+net::Task<UpstreamList> UpstreamLists::get(const backend::Place& place, std::string prefix) {
+  const std::string key = place.name + " " + prefix;
+  auto kept = find(key);
+  const MonotonicTime began = now();
+  if (kept && began < kept->listed + period_of(*kept)) co_return kept->list;
+
+  Result<> refreshed;
+  if (!kept || began >= kept->failed + std::min(period_of(*kept), kRetryAfter)) {
+    blobs::Runs::Work work = [this, &place, prefix, key](const std::shared_ptr<blobs::Run>&) {
+      return refresh(place, prefix, key);
+    };
+    refreshed =
+        co_await runs_.join(scope_, "the listing of " + key, std::move(work), kept ? kRefreshPatience : kFirstPatience);
+    if (!refreshed && refreshed.error().code == Code::kCancelled) co_return std::unexpected(refreshed.error());
+    kept = find(key);
+  }
+  if (!kept)
+    co_return fail(Code::kUnavailable, "{} has not given a complete list: {}", place.title(),
+                   refreshed ? "try again" : refreshed.error().detail);
+  if (kept->listed < began) kept->list.stale_age = now() - kept->listed;
+  co_return kept->list;
+}
+
+}  // namespace kraken::catalog
