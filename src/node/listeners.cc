@@ -105,7 +105,7 @@ http::Rules Servers::rules(http::Ports ports) {
                              registry::mirror_permission_rule(),  // now that it is known whether the repository is public
                              teams::quota_rule(teams.quotas),
                              teams::push_counter(teams.activity),
-                             registry::alias_rule(*registry_aliases_)});
+                             registry::alias_rule(*storage_.registry_catalog)});
   const auto goes_by_address = [this](const http::Operation& operation) { return !runtime_.gate && !is_from_agent(operation.headers); };
   rules.insert(rules.begin(), http::browser_rule({names_, http_limits_.trusted_proxies, goes_by_address, is_console_page}));
   return rules;
@@ -125,7 +125,7 @@ void Servers::add_admin_routes(http::Router& router) {
   admin::add_ring_routes(router, status_);
   admin::add_repair_routes(router, {.repair = jobs_.repair.get(), .scrubber = jobs_.scrubber.get(), .cluster = &status_, .shards = metadata_.shards.count(), .runner = jobs_.runner.get()});
   console::add_routes(router, {.status = status_,
-                               .images = {metadata_.client.get(), storage_.content.get(), registry_referrers_.get()},
+                               .images = {storage_.catalog.get(), storage_.content.get(), storage_.registry_catalog.get()},
                                .rates = &rates_,
                                .registry_port = config_.proxy.port,
                                .administers_any = [this](const http::RequestHead& head) { return runtime_.gate && runtime_.gate->administers_any(head); }});
@@ -133,13 +133,13 @@ void Servers::add_admin_routes(http::Router& router) {
   admin::TaskDeps tasks{.metadata = metadata_.client.get(), .repair = jobs_.backend_repair.get(), .runner = jobs_.runner.get()};
   if (jobs_.write_back) tasks.backend_of = [this](const metadata::state::TaskRow& row) { return jobs_.write_back->backend_of(row); };
   admin::add_task_routes(router, std::move(tasks));
-  admin::add_collection_routes(router, {.metadata = metadata_.client.get(), .blobs = storage_.blobs.get(), .runner = jobs_.runner.get(), .settings = &metadata_.settings, .is_disabled = config_.gc.disabled});
-  admin::add_catalog_routes(router, *metadata_.client, storage_.manifest_reader());
-  admin::add_cache_routes(router, *metadata_.client, *jobs_.cache_expiry);
+  admin::add_collection_routes(router, {.metadata = metadata_.client.get(), .catalog = storage_.catalog.get(), .blobs = storage_.blobs.get(), .runner = jobs_.runner.get(), .settings = &metadata_.settings, .is_disabled = config_.gc.disabled});
+  admin::add_catalog_routes(router, *storage_.catalog);
+  admin::add_cache_routes(router, *storage_.catalog, *jobs_.cache_expiry);
   admin::add_retention_routes(router, *jobs_.runner, *jobs_.retention);
   admin::add_rights_routes(router, {.metadata = metadata_.client.get(), .gate = runtime_.gate.get(), .cluster = &status_});
   admin::add_inspect_routes(router, {*metadata_.store, config_.metadata.path, config_.blobs.path}, *runtime_.pool);
-  admin::add_repository_routes(router, *jobs_.runner, *metadata_.client, storage_.manifest_reader(), [this] { return storage_.blobs->disk.push_load(); });
+  admin::add_repository_routes(router, *jobs_.runner, *storage_.catalog, [this] { return storage_.blobs->disk.push_load(); });
   teams::add_routes(router, *teams_);
   admin::add_fleet_route(router, status_);
   preheat::add_routes(router, *preheat_);
@@ -167,10 +167,8 @@ void Servers::add_role_routes(http::Router& router) {
   };
 
   build_index::Deps index;
-  index.tags = tags_.get();
+  index.catalog = storage_.catalog.get();
   index.store = storage_.content.get();
-  if (config_.node.tags == registry::kTagsWithoutQuorum) index.reads = build_index::Reads::kWithoutQuorum;
-  index.replicas = registry_replicas_.get();
   index.pulls = jobs_.pulls.get();
   index.replicate = [this](QualifiedTag tag) { return jobs_.replication->send_again(std::move(tag)); };
   static_assert(blob::Store::kSmallBytes <= registry::kEnclosedBytesMax, "agents take no longer answer");
@@ -178,8 +176,9 @@ void Servers::add_role_routes(http::Router& router) {
   index.origin_address = config::host_with_port(membership_.own_host(), config_.origin.port);
 
   proxy::Deps proxy;
-  proxy.registry = {storage_.content.get(), storage_.registry_blobs.get(), storage_.manifests.get(), storage_.manifests.get(), registry_referrers_.get(),
-                    registry_aliases_.get(), registry_replicas_.get(), jobs_.pulls.get(), mirrors_.get()};
+  proxy.registry = storage_.registry_catalog->interfaces(*storage_.content, *storage_.registry_blobs);
+  proxy.registry.pulls = jobs_.pulls.get();
+  proxy.registry.mirrors = mirrors_.get();
   proxy.ensure = std::bind_front(preheat::begin_fetch, std::ref(*storage_.blobs));
   proxy.prefetch_bytes_min = config_.proxy.server.prefetch_min_blob_size;
   proxy.prefetch_bytes_max = config_.proxy.server.prefetch_max_blob_size;

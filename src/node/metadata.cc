@@ -7,12 +7,10 @@
 #include "src/base/file.h"
 #include "src/base/log.h"
 #include "src/base/memory_limit.h"
-#include "src/core/repository_pattern.h"
 #include "src/node/migrations/migrations.h"
 #include "src/node/offline/inspect.h"
 #include "src/node/placement.h"
 #include "src/node/tracker/cluster.h"
-#include "src/node/upkeep/protection.h"
 #include "storage/kv/disk_guard.h"
 #include "storage/kv/rocksdb/open.h"
 
@@ -34,7 +32,6 @@ Result<> check_owner(const config::NodeConfig& config, const std::string& label,
 
 Result<> Metadata::open() {
   KR_TRY(shards, metadata::Shards::make(config_.raft.shards));
-  KR_TRY(auto options, client_options());
   KR_CHECK(open_store());
   // If the store cannot tell yet, `admit` decides.
   for (const Result<>& checked : {check_owner(config_, runtime_.label, *store), check_closed(config_, *store),
@@ -51,7 +48,7 @@ Result<> Metadata::open() {
   KR_TRY(incarnation, admin::node_incarnation(*store));
   liveness = std::make_unique<Liveness>(*groups, runtime_.label);
   port = std::make_unique<metadata::GroupPort>(*groups);
-  client = std::make_unique<metadata::Client>(*port, shards, blocks, std::move(options));
+  client = std::make_unique<metadata::Client>(*port, shards, blocks, client_options());
   admittance = std::make_unique<Admittance>(Admittance::Deps{runtime_, *client, settings}, *store, is_filling_);
   teams = std::make_unique<teams::Service>(teams::Service::Deps{*client, settings, blocks, runtime_.gate.get(),
                                                                 external_.backends.get(), config_.has_passthrough()},
@@ -134,63 +131,34 @@ Result<void> Metadata::open_groups() {
   return {};
 }
 
-Result<metadata::ClientOptions> Metadata::client_options() {
+metadata::ClientOptions Metadata::client_options() const {
   metadata::ClientOptions options;
-  options.may_propose = [this] { return migrations::check_raised(*groups); };
-  options.is_upgrade_finished = [this] { return groups->ring()->version == group::kKnownVersion; };
+  options.cluster = this;
   options.members_only = config_.access.is_on();
   options.hold = config_.gc.hold;
   options.election_max = config_.raft.election_max;
   options.grace = config_.gc.grace;
   options.clock = &system_clock();
-  options.references_lost = [this] {
-    const auto identity = group::load_identity(*store);
-    return !identity || identity->recovery_epoch > backup_state.get().repaired_epoch;
-  };
-  options.pauses = [this] {
-    auto pauses = backup_state.pauses();
-    if (pauses.deletion.empty()) pauses.deletion = why_deletion_waits();
-    return pauses;
-  };
-  std::vector<RepositoryPattern> sparse;
-  for (const std::string& pattern : config_.registry.sparse_indexes) {
-    KR_TRY(auto parsed, RepositoryPattern::parse(pattern));
-    sparse.push_back(std::move(parsed));
-  }
-  options.sparse_indexes = [sparse = std::move(sparse)](const Repository& repository) {
-    return std::ranges::any_of(sparse, [&](const RepositoryPattern& pattern) { return pattern.matches(repository); });
-  };
-  KR_TRY(tasks::Protection protection, tasks::Protection::make(config_.protect));
-  if (!protection.empty()) {
-    options.protects = [protection = std::move(protection)](const Repository& repository,
-                                                            const std::optional<TagName>& tag) {
-      return protection.of(repository, tag);
-    };
-  }
   if (external_.backends) {
     for (const auto& place : external_.backends->places())
       if (place->purges) options.purged_backends.push_back(place->name);
-    options.backing = [this](const Repository& repository, const std::optional<TagName>& tag) {
-      const backend::Place* const blobs = external_.backends->for_blobs(repository.str());
-      const backend::Place* const tags = tag ? external_.backends->for_tag(repository, *tag) : nullptr;
-      return metadata::ClientOptions::Backing{
-          .hides = blobs != nullptr || tags != nullptr,
-          .writes = (blobs != nullptr && blobs->is_written) || (tags != nullptr && tags->is_written),
-          .blobs = blobs == nullptr ? std::string_view() : blobs->name};
-    };
   }
-  if (!external_.remotes->empty() || !external_.endpoints->empty()) {
-    options.remotes = [this](const metadata::Change& change) {
-      std::vector<std::string> told = external_.remotes->of(change);
-      std::ranges::move(external_.endpoints->of(change), std::back_inserter(told));
-      return told;
-    };
-  }
-  if (!external_.remotes->empty())
-    options.from_remotes = [this](metadata::MissingImages missing) { return missing_images->get(std::move(missing)); };
-  options.cluster = [this] { return cluster_id(); };
-  options.conflict = [this](std::string words) { external_.conflicts.add(std::move(words)); };
   return options;
+}
+
+Result<> Metadata::may_propose() const { return migrations::check_raised(*groups); }
+
+bool Metadata::is_upgrade_finished() const { return groups->ring()->version == group::kKnownVersion; }
+
+bool Metadata::references_lost() const {
+  const auto identity = group::load_identity(*store);
+  return !identity || identity->recovery_epoch > backup_state.get().repaired_epoch;
+}
+
+metadata::Pauses Metadata::pauses() const {
+  metadata::Pauses paused = backup_state.pauses();
+  if (paused.deletion.empty()) paused.deletion = why_deletion_waits();
+  return paused;
 }
 
 void Metadata::start(const admin::StatusDeps& cluster) {

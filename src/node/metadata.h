@@ -15,7 +15,6 @@
 #include "src/node/metadata/group_port.h"
 #include "src/node/metadata/machine.h"
 #include "src/node/metadata/settings_follower.h"
-#include "src/node/replication/missing_images.h"
 #include "src/node/teams/service.h"
 #include "src/node/tracker/batcher.h"
 #include "storage/kv/store.h"
@@ -35,7 +34,7 @@ class ShardListener {
   virtual void ring_changed() = 0;
 };
 
-class Metadata final : private metadata::state::Observer {
+class Metadata final : private metadata::state::Observer, private metadata::ClusterState {
  public:
   /// See Node::open.
   using Refusal = std::function<void(const Error&)>;
@@ -58,7 +57,7 @@ class Metadata final : private metadata::state::Observer {
   /// Empty unless an upgrade has left it to the operator to start garbage collection.
   std::string_view why_deletion_waits() const;
   /// Empty until the cluster has formed.
-  std::string cluster_id() const;
+  std::string cluster_id() const override;
   /// Where to send a request for a node: to that node, or to a third one while the link is cut.
   ring::Addresses ways(std::uint16_t service_port) const;
 
@@ -78,14 +77,18 @@ class Metadata final : private metadata::state::Observer {
   std::unique_ptr<metadata::Client> client;
   std::unique_ptr<Admittance> admittance;
   std::unique_ptr<teams::Service> teams;
-  remotes::MissingImages* missing_images = nullptr;  // set by BackgroundJobs before the first request
 
  private:
   Result<> open_store();
   Result<> open_groups();
-  Result<metadata::ClientOptions> client_options();
+  metadata::ClientOptions client_options() const;
   net::Task<> admit(const admin::StatusDeps& cluster);
   void note_pause(const std::vector<metadata::Setting>& changes);
+
+  Result<> may_propose() const override;
+  bool is_upgrade_finished() const override;
+  bool references_lost() const override;
+  metadata::Pauses pauses() const override;
 
   void peers_changed(metadata::ShardId shard, std::span<const metadata::state::NamedPeer> peers, Duration now) override;
   void tasks_added(metadata::ShardId shard) override;

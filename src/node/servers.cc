@@ -25,7 +25,6 @@ Result<> Servers::open() {
       runtime_.certificates, metadata_.client->settings(), *runtime_.pool, runtime_.loops->at(0).executor());
   keys_exchange_ =
       std::make_unique<access::KeysExchange>(config_, runtime_.label, runtime_.certificates, *runtime_.pool);
-  registry_aliases_ = std::make_unique<proxy::ClusterAliases>(*metadata_.client);
   mirrors_ = std::make_unique<Mirrors>(external_.backends.get(), config_, [this] {
     std::vector<std::string> hosts;
     for (const config::Member& member : membership_.hashstate()) hosts.push_back(member.host);
@@ -33,19 +32,14 @@ Result<> Servers::open() {
       std::ranges::copy(own->front().hosts, std::back_inserter(hosts));
     return hosts;
   });
-  registry_replicas_ = std::make_unique<proxy::ClusterReplicas>(*metadata_.client);
-  registry_referrers_ = std::make_unique<proxy::ClusterReferrers>(*metadata_.client, *storage_.content,
-                                                                  config_.node.tags == registry::kTagsWithoutQuorum);
-  tags_ = std::make_unique<build_index::ClusterTags>(*metadata_.client, storage_.manifest_reader(),
-                                                     storage_.backend_names.get());
   preheat_ = std::make_unique<preheat::Service>(preheat::Deps{
       .metadata = *metadata_.client,
       .settings = metadata_.settings,
       .leads = [this] { return metadata_.groups->status(group::kSystemShard).serving; },
       .blobs = *storage_.blobs,
       .is_up = [this](const std::string& label) { return metadata_.liveness->up(label); },
-      .importer = storage_.importer.get(),
-      .images = {.store = storage_.content.get(), .aliases = registry_aliases_.get()},
+      .importer = storage_.catalog->importer(),
+      .images = {.store = storage_.content.get(), .aliases = storage_.registry_catalog.get()},
       .agents = swarm_.agents,
       .ring = membership_.ring(),
       .client = *runtime_.client,

@@ -16,11 +16,7 @@
 #include "src/node/mirrors.h"
 #include "src/node/pause_relay.h"
 #include "src/node/preheat/routes.h"
-#include "src/node/servers/build_index/store.h"
 #include "src/node/servers/console/rates.h"
-#include "src/node/servers/proxy/cluster_aliases.h"
-#include "src/node/servers/proxy/cluster_referrers.h"
-#include "src/node/servers/proxy/cluster_replicas.h"
 #include "src/node/swarm.h"
 #include "src/node/teams/routes.h"
 
@@ -75,12 +71,8 @@ class Servers {
   config::NodeConfig::Install install_ = config_.install;
   std::unique_ptr<access::Joining> joining_;
   std::unique_ptr<access::KeysExchange> keys_exchange_;
-  std::unique_ptr<proxy::ClusterReferrers> registry_referrers_;
   console::RateHistory rates_;
-  std::unique_ptr<proxy::ClusterAliases> registry_aliases_;
-  std::unique_ptr<proxy::ClusterReplicas> registry_replicas_;
   std::unique_ptr<Mirrors> mirrors_;
-  std::unique_ptr<build_index::ClusterTags> tags_;
   std::unique_ptr<preheat::Service> preheat_;
   http::ClientOutcomes outcomes_;
   std::unique_ptr<PauseRelay> pause_relay_;

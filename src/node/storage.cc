@@ -1,9 +1,13 @@
 #include "src/node/storage.h"
 
+#include <algorithm>
+
 #include "consensus/group/identity.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
+#include "src/core/repository_pattern.h"
 #include "src/node/blobs/reading/reader.h"
+#include "src/node/upkeep/protection.h"
 #include "src/registry/oci/answers.h"
 
 namespace kraken::node {
@@ -11,6 +15,26 @@ namespace kraken::node {
 namespace {
 
 constexpr const char* kOwnerFile = "cluster_id";  // in blobs.path
+
+Result<std::function<bool(const Repository&)>> matcher_of(const std::vector<std::string>& texts) {
+  std::vector<RepositoryPattern> patterns;
+  for (const std::string& text : texts) {
+    KR_TRY(auto pattern, RepositoryPattern::parse(text));
+    patterns.push_back(std::move(pattern));
+  }
+  return std::function<bool(const Repository&)>([patterns = std::move(patterns)](const Repository& repository) {
+    return std::ranges::any_of(patterns, [&](const RepositoryPattern& pattern) { return pattern.matches(repository); });
+  });
+}
+
+catalog::Backing backing_of(const backend::Backends& backends, const Repository& repository,
+                            const std::optional<TagName>& tag) {
+  const backend::Place* const blobs = backends.for_blobs(repository.str());
+  const backend::Place* const tags = tag ? backends.for_tag(repository, *tag) : nullptr;
+  return {.hides = blobs != nullptr || tags != nullptr,
+          .writes = (blobs != nullptr && blobs->is_written) || (tags != nullptr && tags->is_written),
+          .blobs = blobs == nullptr ? std::string_view() : std::string_view(blobs->name)};
+}
 
 }  // namespace
 
@@ -37,43 +61,57 @@ Result<void> Storage::open() {
   options.responds = [this](const std::string& label) { return metadata_.liveness->answers(label); };
   blobs = std::make_unique<blobs::Service>(std::move(options), membership_.ring(), *files, *metadata_.client, *peers,
                                            *runtime_.loops);
+  blobs->add_workers(*runtime_.watching);
   registry_blobs = std::make_unique<proxy::ClusterBlobs>(*blobs, *metadata_.client, *runtime_.client, runtime_.label,
                                                          metadata_.ways(config_.proxy.port));
-  upstream_lists =
-      std::make_unique<blobs::UpstreamLists>(runtime_.jobs_loop->executor(), config_.build_index.upstream_tag_ttl);
-  if (external_.backends)
-    backend_names = std::make_unique<blobs::BackendNames>(*external_.backends, *metadata_.client, *upstream_lists,
-                                                          config_.build_index.write_through);
-  manifests =
-      std::make_unique<proxy::ClusterManifests>(*metadata_.client, manifest_reader(), *registry_blobs,
-                                                config_.node.tags == registry::kTagsWithoutQuorum, backend_names.get());
-  content = std::make_unique<content::Store>(metadata_.blocks, blobs->reader, *manifests);
-  hub_importer = std::make_unique<hub::Importer>(
-      hub::Importer::Deps{external_.backends.get(), *metadata_.client, *blobs, *content, manifest_reader(),
-                          *runtime_.pool, *runtime_.client, std::bind_front(&Storage::nodes_before, this)},
-      runtime_.jobs_loop->executor());
-  if (external_.backends) {
-    external_.backends->set_hub_catalog(*hub_importer);
-    importer = std::make_unique<blobs::BackendImporter>(*external_.backends, *metadata_.client, *blobs, *upstream_lists,
-                                                        *hub_importer, manifest_reader(), *runtime_.jobs_loop,
-                                                        config_.build_index.upstream_tag_ttl);
-    metadata_.client->set_importer(importer.get());
-    misplaced_tags = std::make_unique<tasks::MisplacedTags>(*metadata_.client, *external_.backends);
+  return open_catalog();
+}
+
+Result<> Storage::open_catalog() {
+  backend::Backends* const backends = external_.backends.get();
+  std::optional<catalog::BackendAccess> backend_access;
+  if (backends != nullptr) {
+    const auto fetch_blob = [this](const Repository& repository, Digest digest) {
+      return blobs->cache.restore(repository.str(), digest);
+    };
+    backend_access.emplace(catalog::BackendAccess{
+        *backends, fetch_blob, runtime_.workers, runtime_.jobs_loop->executor(), config_.build_index.upstream_tag_ttl});
   }
+  KR_TRY(catalog::Policy rules, policy());
+  catalog =
+      std::make_unique<catalog::Catalog>(*metadata_.client, catalog::Bodies{manifest_reader(), registry_blobs.get()},
+                                         std::move(rules), std::move(backend_access));
+  registry_catalog = std::make_unique<proxy::RegistryCatalog>(*catalog);
+  content = std::make_unique<content::Store>(metadata_.blocks, blobs->reader, *registry_catalog);
+  hub_importer = std::make_unique<hub::Importer>(
+      hub::Importer::Deps{external_.backends.get(), *metadata_.client, *blobs, *content, *catalog, *runtime_.pool,
+                          *runtime_.client, std::bind_front(&Storage::nodes_before, this)},
+      runtime_.workers, runtime_.jobs_loop->executor());
+  if (backends == nullptr) return {};
+  backends->set_hub_catalog(*hub_importer);
+  misplaced_tags = std::make_unique<tasks::MisplacedTags>(*metadata_.client, *external_.backends);
+  runtime_.watching->add(misplaced_tags->watch());
   return {};
 }
 
-void Storage::start() {
-  if (external_.backend_health) runtime_.watching->spawn("node.backends", external_.backend_health->run());
-  if (external_.upstreams) runtime_.watching->spawn("node.upstreams", external_.upstreams->run());
-  if (misplaced_tags) runtime_.watching->spawn("node.misplaced_tags", misplaced_tags->run());
-}
-
-void Storage::stop() {
-  hub_importer->stop();
-  if (importer) importer->stop();
-  upstream_lists->stop();
-  blobs->stop();
+Result<catalog::Policy> Storage::policy() {
+  catalog::Policy rules{.write_through = config_.build_index.write_through, .quotas = &metadata_.teams->quotas};
+  if (config_.node.tags == registry::kTagsWithoutQuorum) rules.consistency = content::Consistency::kWithoutQuorum;
+  KR_TRY(rules.sparse_indexes, matcher_of(config_.registry.sparse_indexes));
+  KR_TRY(tasks::Protection protection, tasks::Protection::make(config_.protect));
+  if (!protection.empty()) rules.protects = std::bind_front(&tasks::Protection::of, std::move(protection));
+  if (external_.backends) rules.backing = std::bind_front(backing_of, std::cref(*external_.backends));
+  if (!external_.remotes->empty() || !external_.endpoints->empty()) {
+    rules.remotes = [this](const catalog::Change& change) {
+      std::vector<std::string> told = external_.remotes->of(change);
+      std::ranges::move(external_.endpoints->of(change), std::back_inserter(told));
+      return told;
+    };
+  }
+  if (!external_.remotes->empty())
+    rules.from_remotes = [this](catalog::MissingImages missing) { return missing_images->get(std::move(missing)); };
+  rules.conflict = [this](std::string text) { external_.conflicts.add(std::move(text)); };
+  return rules;
 }
 
 std::vector<ring::Address> Storage::nodes_before(const Digest& key) const {
@@ -87,7 +125,7 @@ std::vector<ring::Address> Storage::nodes_before(const Digest& key) const {
   return nodes;
 }
 
-metadata::ManifestReader Storage::manifest_reader() {
+catalog::ManifestReader Storage::manifest_reader() {
   return [this](const Repository& repository, Digest digest) {
     return content->read(content::Permit::for_repair(repository), digest, kManifestBytesMax);
   };

@@ -76,7 +76,7 @@ Result<Prefix> parse_prefix(std::string_view prefix) {
   return parsed;
 }
 
-net::Task<registry::Page> list_tags(TagStore& tags, Prefix prefix, std::string after, std::size_t count, Reads reads) {
+net::Task<registry::Page> list_tags(catalog::Catalog& catalog, Prefix prefix, std::string after, std::size_t count, content::Consistency consistency) {
   registry::Page page;
   // "repository:tag", of which the repository may be any text that a client sends.
   const auto colon = after.find(':');
@@ -95,7 +95,7 @@ net::Task<registry::Page> list_tags(TagStore& tags, Prefix prefix, std::string a
       repositories.more = true;
     } else {
       const auto behind = std::max(last_repository, after_repository);
-      KR_CO_TRY(repositories, co_await tags.repositories(behind, kPage, reads));
+      KR_CO_TRY(repositories, co_await catalog.repositories(behind, kPage, consistency));
       registry::add_staleness(page.stale, repositories.stale);
     }
     first = false;
@@ -110,7 +110,7 @@ net::Task<registry::Page> list_tags(TagStore& tags, Prefix prefix, std::string a
           co_return page;
         }
         const std::size_t wanted = std::min(count - page.names.size(), kPage);
-        KR_CO_TRY(auto found, co_await tags.tags(*repository, behind, wanted, reads));
+        KR_CO_TRY(auto found, co_await catalog.tags(*repository, behind, wanted, consistency));
         registry::add_staleness(page.stale, found.stale);
         for (const auto& tag : found.names) page.names.push_back(name + ":" + tag);
         if (!found.more || found.names.empty()) break;

@@ -29,7 +29,7 @@ struct Prefix {
 Result<Prefix> parse_prefix(std::string_view prefix);
 
 /// "repository:tag" in order, at most `count` behind `after`; `more` says whether there are further ones.
-net::Task<registry::Page> list_tags(TagStore& tags, Prefix prefix, std::string after, std::size_t count, Reads reads);
+net::Task<registry::Page> list_tags(catalog::Catalog& catalog, Prefix prefix, std::string after, std::size_t count, content::Consistency consistency);
 
 /// `next` is the offset of the next page, "" for none.
 std::string listing_json(const http::RequestHead& request, const ListRequest& asked,

@@ -9,6 +9,7 @@
 #include "http/url.h"
 #include "src/api/binder.h"
 #include "src/api/uber.h"
+#include "src/node/catalog/replicated.h"
 #include "src/node/servers/build_index/listing.h"
 #include "src/core/json_shape.h"
 #include "src/registry/oci/answers.h"
@@ -17,6 +18,8 @@ namespace kraken::build_index {
 
 namespace {
 
+using catalog::Written;
+using content::Consistency;
 using registry::Precondition;
 using registry::PutOutcome;
 using registry::TagValue;
@@ -39,11 +42,20 @@ Result<Digest> digest_of(const http::Exchange& exchange) {
   return *digest;
 }
 
+catalog::ManifestPush tag_push(http::Exchange& exchange, QualifiedTag tag, Digest digest, Precondition precondition) {
+  return {.repository = std::move(tag.repository),
+          .manifest = digest,
+          .is_unread = true,
+          .tags = {std::move(tag.tag)},
+          .precondition = std::move(precondition),
+          .request = {.actor = http::actor_of(exchange.request())}};
+}
+
 class Handlers {
  public:
   explicit Handlers(Deps deps) : deps_(std::move(deps)) {}
 
-  net::Task<> get_tag(http::Exchange& exchange);
+  net::Task<> get_tag(http::Exchange& exchange, api::TagQuery query);
   net::Task<> put_tag(http::Exchange& exchange);
   net::Task<> take_tag(http::Exchange& exchange, QualifiedTag tag, Digest digest, registry::Replicated told);
   net::Task<> delete_tag(http::Exchange& exchange);
@@ -56,47 +68,44 @@ class Handlers {
   net::Task<> duplicate_put(http::Exchange& exchange);
 
  private:
-  /// As the request has it, else the configuration. kInvalidArgument names the words there are.
-  Result<Reads> reads_of(const http::RequestHead& request) const;
-  std::optional<std::string> manifest_to_enclose(const http::RequestHead& request, const content::Checked& manifest) const;
+  std::optional<std::string> manifest_to_enclose(std::string_view known, const content::Checked& manifest) const;
   net::Task<> list(http::Exchange& exchange, std::string prefix);
-  net::Task<> answer_put(http::Exchange& exchange, const Precondition& precondition, Result<PutOutcome> outcome);
+  net::Task<> answer_put(http::Exchange& exchange, const Precondition& precondition, Result<Written> outcome);
   net::Task<> answer_conflict(http::Exchange& exchange, const Precondition& precondition,
                               const std::optional<TagValue>& winner);
 
   const Deps deps_;
 };
 
-Result<Reads> Handlers::reads_of(const http::RequestHead& request) const {
-  KR_TRY(const bool stale, registry::stale_asked(request));
-  if (stale) return Reads::kReplica;
-  const std::string_view rule = request.headers.first(registry::kTagsHeader);
-  if (rule.empty()) return deps_.reads;
-  if (rule == registry::kTagsStrict) return Reads::kStrict;
-  if (rule == registry::kTagsWithoutQuorum) return Reads::kWithoutQuorum;
-  return fail(Code::kInvalidArgument, "invalid {} '{}': expected {} or {}", registry::kTagsHeader, rule, registry::kTagsStrict, registry::kTagsWithoutQuorum);
+/// Returns the consistency that a request chooses by `?stale=` and by its Kraken-Tags header.
+Result<Consistency> consistency_of(bool stale, std::string_view rule) {
+  if (stale) return Consistency::kStale;
+  if (rule.empty()) return Consistency::kConfigured;
+  if (rule == registry::kTagsStrict) return Consistency::kStrict;
+  if (rule == registry::kTagsWithoutQuorum) return Consistency::kWithoutQuorum;
+  return fail(Code::kInvalidArgument, "invalid {} '{}': expected {} or {}", api::kTagsHeader, rule, registry::kTagsStrict, registry::kTagsWithoutQuorum);
 }
 
-std::optional<std::string> Handlers::manifest_to_enclose(const http::RequestHead& request, const content::Checked& manifest) const {
-  const std::string_view known = request.headers.first(registry::kKnownManifestHeader);
+Result<Consistency> consistency_of(const http::RequestHead& request) {
+  KR_TRY(const bool stale, registry::stale_asked(request));
+  return consistency_of(stale, request.headers.first(api::kTagsHeader));
+}
+
+std::optional<std::string> Handlers::manifest_to_enclose(std::string_view known, const content::Checked& manifest) const {
   if (known.empty() || known == manifest.digest.str() || !deps_.manifest_at_hand) return std::nullopt;
   return deps_.manifest_at_hand(manifest);
 }
 
-net::Task<> Handlers::get_tag(http::Exchange& exchange) {
-  KR_CO_TRY(auto tag, tag_of(exchange));
-  KR_CO_TRY(auto reads, reads_of(exchange.request()));
-  if (exchange.request().query("upstream") == "true") reads = Reads::kUpstream;
-  auto reading = deps_.tags->get(tag, reads);
-  auto found = co_await std::move(reading);
-  // A stale 404 proves nothing. Only a client that chose the mode knows to ask again.
-  if (found && !found->value && found->stale && reads == Reads::kWithoutQuorum && !exchange.request().headers.has(registry::kTagsHeader))
-    found = co_await deps_.tags->get(tag, Reads::kStrict);
+net::Task<> Handlers::get_tag(http::Exchange& exchange, api::TagQuery query) {
+  const QualifiedTag& tag = query.tag.value;
+  KR_CO_TRY(auto consistency, consistency_of(query.stale.is_set, query.rule));
+  if (query.upstream.is_set) consistency = Consistency::kUpstream;
+  const auto found = co_await deps_.catalog->tag(tag, consistency);
   if (!found) co_return std::unexpected(found.error());
   http::Headers headers;
   if (found->value || found->stale) headers = text_headers();
   if (found->stale) registry::add_stale_headers(headers, *found->stale);
-  if (const std::string cluster = deps_.replicas == nullptr ? "" : deps_.replicas->cluster(); !cluster.empty())
+  if (const std::string cluster = deps_.catalog->cluster_id(); !cluster.empty())
     headers.add(std::string(kClusterHeader), cluster);
   if (!found->value) co_return co_await exchange.reply(404, std::move(headers), "");
   KR_CO_TRY(auto permit, content::Permit::for_request(exchange.request(), tag.repository));
@@ -105,11 +114,11 @@ net::Task<> Handlers::get_tag(http::Exchange& exchange) {
   const bool is_pull = exchange.request().method == http::Method::kGet && exchange.request().headers.first(kClusterHeader).empty();
   if (deps_.pulls != nullptr && is_pull) deps_.pulls->resolved(tag);
   headers.add(kRevisionHeader, std::to_string(found->value->revision));
-  if (found->value->pushed_as) headers.add(std::string(registry::kPushedAsHeader), found->value->pushed_as->str());
-  if (std::string traits = found->value->traits.str(); !traits.empty()) headers.add(std::string(registry::kTagTraitsHeader), std::move(traits));
+  if (found->value->pushed_as) headers.add(std::string(api::kPushedAsHeader), found->value->pushed_as->str());
+  if (std::string traits = found->value->traits.str(); !traits.empty()) headers.add(std::string(api::kTagTraitsHeader), std::move(traits));
   std::string body = found->value->digest.str();
-  if (const auto manifest = manifest_to_enclose(exchange.request(), checked)) {
-    headers.add("Vary", std::string(registry::kKnownManifestHeader));  // no cache may give this to a stock agent
+  if (const auto manifest = manifest_to_enclose(query.known_manifest, checked)) {
+    headers.add("Vary", std::string(api::kKnownManifestHeader));  // no cache may give this to a stock agent
     body += "\n" + *manifest;
   }
   co_return co_await exchange.reply(200, std::move(headers), std::move(body));
@@ -123,7 +132,7 @@ net::Task<> Handlers::answer_conflict(http::Exchange& exchange, const Preconditi
 }
 
 net::Task<> Handlers::answer_put(http::Exchange& exchange, const Precondition& precondition,
-                                 Result<PutOutcome> outcome) {
+                                 Result<Written> outcome) {
   if (!outcome) {
     // Stock answers 500 to what is wrong with the manifest or missing, and says where it stood. Whoever replicates a tag here then tries again
     // every half a minute, for ever (uber/kraken lib/persistedretry/manager.go exec, pollRetries); a stock proxy tells its client that the push
@@ -158,20 +167,21 @@ net::Task<> Handlers::put_tag(http::Exchange& exchange) {
       replicate && *replicate != "true" && *replicate != "false" && !replicate->empty())
     co_return co_await api::reply_text(exchange, "parse query arg `replicate`: '" + *replicate + "': expected true or false", 400);
   KR_CO_TRY(const auto told, registry::parse_replicated(exchange.request()));
-  if (deps_.replicas != nullptr && told && told->version)
+  if (told && told->version)
     co_return co_await take_tag(exchange, std::move(tag), digest, *told);
   KR_CO_TRY(const auto precondition, registry::parse_precondition(exchange.request().headers));
-  auto putting = deps_.tags->put(std::move(tag), digest, precondition, http::actor_of(exchange.request()));
+  auto putting = deps_.catalog->put(tag_push(exchange, std::move(tag), digest, precondition));
   auto outcome = co_await std::move(putting);
   co_return co_await answer_put(exchange, precondition, std::move(outcome));
 }
 
 /// Of another cluster of ours that speaks stock's protocol. It reads the tag back, and so hears of a later value.
 net::Task<> Handlers::take_tag(http::Exchange& exchange, QualifiedTag tag, Digest digest, registry::Replicated told) {
-  auto outcome = co_await deps_.tags->bring(tag.repository, digest, told.from);
+  auto putting = deps_.catalog->put({.repository = tag.repository, .manifest = digest, .is_unread = true, .from = told.from});
+  auto outcome = co_await std::move(putting);
   if (outcome && outcome->what == PutOutcome::What::kStored) {
-    const auto taken = co_await deps_.replicas->take(std::move(tag.repository), std::move(tag.tag), digest,
-                                                     std::move(told.from), *std::move(told.version));
+    catalog::ReplicatedTag replicated{std::move(tag.repository), std::move(tag.tag), digest, *std::move(told.version), std::move(told.from)};
+    const auto taken = co_await catalog::take_tag(*deps_.catalog, std::move(replicated));
     if (!taken) outcome = std::unexpected(taken.error());
   }
   const Precondition none;
@@ -181,7 +191,7 @@ net::Task<> Handlers::take_tag(http::Exchange& exchange, QualifiedTag tag, Diges
 net::Task<> Handlers::delete_tag(http::Exchange& exchange) {
   KR_CO_TRY(auto tag, tag_of(exchange));
   KR_CO_TRY(const auto precondition, registry::parse_precondition(exchange.request().headers));
-  auto removing = deps_.tags->remove(std::move(tag), precondition, http::actor_of(exchange.request()));
+  auto removing = deps_.catalog->remove(std::move(tag.repository), std::move(tag.tag), precondition, {.actor = http::actor_of(exchange.request())});
   KR_CO_TRY(const auto outcome, co_await std::move(removing));
   if (outcome.conflict) co_return co_await answer_conflict(exchange, precondition, outcome.winner);
   co_return co_await exchange.reply(202);
@@ -190,14 +200,14 @@ net::Task<> Handlers::delete_tag(http::Exchange& exchange) {
 net::Task<> Handlers::list_repository(http::Exchange& exchange) {
   KR_CO_TRY(auto repository, Repository::parse(exchange.param(0)));
   KR_CO_TRY(const auto asked, parse_list_request(exchange.request()));
-  KR_CO_TRY(const auto reads, reads_of(exchange.request()));
+  KR_CO_TRY(const auto consistency, consistency_of(exchange.request()));
   const std::size_t offset_from = asked.offset.rfind(':') + 1;  // 0 without one
   const std::size_t count = asked.paged ? asked.limit : kUnpagedMax;
   registry::Page page;
   std::string after = asked.offset.substr(offset_from);
   do {
     KR_CO_TRY(auto more,
-              co_await deps_.tags->tags(repository, after, std::min(count - page.names.size(), registry::kPageMax), reads));
+              co_await deps_.catalog->tags(repository, after, std::min(count - page.names.size(), registry::kPageMax), consistency));
     registry::add_staleness(page.stale, more.stale);
     page.more = more.more && !more.names.empty();
     if (!more.names.empty()) after = more.names.back();
@@ -213,8 +223,8 @@ net::Task<> Handlers::list_repository(http::Exchange& exchange) {
 net::Task<> Handlers::list(http::Exchange& exchange, std::string prefix_text) {
   KR_CO_TRY(auto prefix, parse_prefix(prefix_text));
   KR_CO_TRY(const auto asked, parse_list_request(exchange.request()));
-  KR_CO_TRY(const auto reads, reads_of(exchange.request()));
-  auto listing = list_tags(*deps_.tags, std::move(prefix), asked.offset, asked.paged ? asked.limit : kUnpagedMax, reads);
+  KR_CO_TRY(const auto consistency, consistency_of(exchange.request()));
+  auto listing = list_tags(*deps_.catalog, std::move(prefix), asked.offset, asked.paged ? asked.limit : kUnpagedMax, consistency);
   KR_CO_TRY(const auto page, co_await std::move(listing));
   const std::string next = page.more && !page.names.empty() ? page.names.back() : "";
   auto headers = text_headers();
@@ -225,7 +235,7 @@ net::Task<> Handlers::list(http::Exchange& exchange, std::string prefix_text) {
 
 net::Task<> Handlers::replicate(http::Exchange& exchange) {
   KR_CO_TRY(auto tag, tag_of(exchange));
-  auto reading = deps_.tags->get(tag, Reads::kStrict);
+  auto reading = deps_.catalog->tag(tag, Consistency::kStrict);
   KR_CO_TRY(const auto found, co_await std::move(reading));
   if (!found.value) co_return co_await exchange.reply(404);
   if (deps_.replicate) {
@@ -258,10 +268,10 @@ net::Task<> Handlers::duplicate_put(http::Exchange& exchange) {
   KR_CO_TRY(const auto digest, digest_of(exchange));
   KR_CO_TRY(const auto body, co_await exchange.read_all(kBodyBytesMax));
   KR_CO_CHECK(check_duplicate(body));
-  KR_CO_TRY(const auto stands, co_await deps_.tags->get(tag, Reads::kStrict));
+  KR_CO_TRY(const auto stands, co_await deps_.catalog->tag(tag, Consistency::kStrict));
   if (stands.value && stands.value->digest == digest) co_return co_await exchange.reply(200);
   const Precondition none;
-  auto putting = deps_.tags->put(std::move(tag), digest, none, http::actor_of(exchange.request()));
+  auto putting = deps_.catalog->put(tag_push(exchange, std::move(tag), digest, none));
   auto outcome = co_await std::move(putting);
   // A neighbour sends its duplicate again after 429, 502, 503 and 504, and not after the 500 that says the same to whoever puts a tag
   // (uber/kraken build-index/tagclient/client.go DuplicatePut, utils/httputil/httputil.go retryableCodes).

@@ -79,10 +79,10 @@ net::Task<bool> ClusterBlobs::mount(Repository repository, Digest digest, std::o
   return blobs_.placement.mount(std::move(repository), digest, std::move(from));
 }
 
-net::Task<std::vector<Repository>> ClusterBlobs::members(Digest digest) { return metadata_.get_members(digest); }
+net::Task<std::vector<Repository>> ClusterBlobs::members(Digest digest) { return metadata_.blobs.get_members(digest); }
 
 net::Task<> ClusterBlobs::remove(Repository repository, Digest digest) {
-  return metadata_.delete_blob_in(std::move(repository), digest);
+  return metadata_.blobs.remove_in(std::move(repository), digest);
 }
 
 bool ClusterBlobs::is_local(UploadId id) const {

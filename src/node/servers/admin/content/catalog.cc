@@ -10,20 +10,19 @@
 #include "src/api/binder.h"
 #include "src/api/teams.h"
 #include "src/base/human.h"
-#include "src/node/metadata/catalog.h"
-#include "src/node/metadata/image.h"
-#include "src/node/metadata/tag_history.h"
-#include "src/node/metadata/undelete.h"
+#include "src/node/catalog/lookup.h"
+#include "src/node/catalog/undelete.h"
 #include "src/node/upkeep/repository_size.h"
 #include "src/node/upkeep/untagged.h"
 #include "src/node/upkeep/usage.h"
+#include "src/registry/oci/answers.h"
 
 namespace kraken::admin {
 namespace {
 
 using Search = api::Catalog::Search;
 using Change = api::Catalog::Change;
-using metadata::Client;
+using catalog::Catalog, catalog::Intent;
 using metadata::Expectation;
 using metadata::state::kPageMax;
 
@@ -58,21 +57,21 @@ api::Tag tag_of(const TagName& tag, const metadata::TagRow& row, std::string rep
           std::string(metadata::state::name(row.provenance.origin))};
 }
 
-net::Task<> respond_with_conflict(http::Exchange& exchange, const std::optional<metadata::TagRow>& row) {
+net::Task<> respond_with_conflict(http::Exchange& exchange, const std::optional<registry::TagValue>& row) {
   return exchange.reply(412, {{"Content-Type", "text/plain; charset=utf-8"}},
                         row ? fmt::format("the tag has changed: it is at revision {} and points to {}\n", row->revision,
                                           row->digest.str())
                             : "the tag has changed: it does not exist\n");
 }
 
-net::Task<api::RepositoryList> list_repositories(Client& client, const http::RequestHead& head, Search search) {
+net::Task<api::RepositoryList> list_repositories(Catalog& catalog, const http::RequestHead& head, Search search) {
   KR_CO_TRY(const std::uint32_t limit, limit_of(search));
   std::vector<api::ByName> found;
   std::string last_visible;  // a cursor must not reveal any other name
   bool more = true;
   for (int scans = 0; more && found.size() < search.limit && scans < kScansMax; ++scans) {
     KR_CO_TRY(const auto page,
-              co_await client.list_repositories(search.after, scans == 0 && search.q.empty() ? limit : kPageMax));
+              co_await catalog.stored_repositories(search.after, scans == 0 && search.q.empty() ? limit : kPageMax));
     more = page.more;
     for (const Repository& repository : page.repositories) {
       search.after = repository.str();
@@ -92,11 +91,11 @@ net::Task<api::RepositoryList> list_repositories(Client& client, const http::Req
 }
 
 /// Rows are stored by name, so every page reads all of them.
-net::Task<api::TagList> list_newest_tags(Client& client, Repository repository, Search search) {
+net::Task<api::TagList> list_newest_tags(Catalog& catalog, Repository repository, Search search) {
   std::map<std::string, metadata::state::NamedTag> newest;  // by cursor; one more than the page holds
   std::uint64_t total = 0;
   for (std::string after;;) {
-    KR_CO_TRY(const auto page, co_await client.list_tags(repository, after, kPageMax));
+    KR_CO_TRY(const auto page, co_await catalog.stored_tags(repository, after, kPageMax));
     if (!page.repository_known) co_return fail(Code::kNotFound, "repository {} not found", repository.str());
     total += page.tags.size();
     if (total > kScansMax * kPageMax)
@@ -120,21 +119,21 @@ net::Task<api::TagList> list_newest_tags(Client& client, Repository repository, 
 }
 
 /// Without the platforms of an index and the attachments of an image, which appear with those.
-net::Task<api::UntaggedList> list_untagged(Client& client, Search search) {
+net::Task<api::UntaggedList> list_untagged(Catalog& catalog, Search search) {
   KR_CO_TRY(const Repository repository, Repository::parse(search.name));
   KR_CO_CHECK(limit_of(search));
   KR_CO_TRY(const Digest from, search.after.empty() ? Result<Digest>(Digest()) : Digest::parse(search.after));
   std::optional after = metadata::state::NamedManifest{repository, from};
   std::vector<api::UntaggedList::Image> found;
   for (int scans = 0; after && found.size() < search.limit && scans < kScansMax; ++scans) {
-    KR_CO_TRY(auto page, co_await tasks::next_untagged(client, repository, after));
+    KR_CO_TRY(auto page, co_await tasks::next_untagged(catalog.metadata(), repository, after));
     std::erase_if(page, [&](const auto& one) { return one.is_attached || !matches(search, one.manifest.str()); });
     if (found.size() + page.size() > search.limit) {
       page.resize(search.limit - found.size());
       after = page.back();
     }
     for (const auto& one : page) {
-      KR_CO_TRY(const auto manifest, co_await client.get_manifest(repository, one.manifest));
+      KR_CO_TRY(const auto manifest, co_await catalog.stored_manifest(repository, one.manifest));
       const std::chrono::milliseconds pushed(manifest.row ? manifest.row->provenance.time_ms : 0);
       found.push_back({one.manifest.str(), pushed.count() == 0 ? api::Text() : to_rfc3339(WallTime(pushed))});
     }
@@ -142,10 +141,10 @@ net::Task<api::UntaggedList> list_untagged(Client& client, Search search) {
   co_return api::UntaggedList{repository.str(), std::move(found), after ? after->manifest.str() : api::Text()};
 }
 
-net::Task<api::RepositorySize> get_size(const std::shared_ptr<tasks::RepositorySizes>& sizes, Client& client,
+net::Task<api::RepositorySize> get_size(const std::shared_ptr<tasks::RepositorySizes>& sizes, Catalog& catalog,
                                         api::ByName request) {
   KR_CO_TRY(const Repository repository, Repository::parse(request.name));
-  KR_CO_TRY(const auto usage, co_await tasks::usage_of(client, repository));
+  KR_CO_TRY(const auto usage, co_await tasks::usage_of(catalog.metadata(), repository));
   tasks::RepositorySize size{.bytes = usage ? usage->bytes : 0};
   if (!usage || usage->imported > 0) {  // the layers of those come and go
     KR_CO_TRY(size, co_await sizes->of(repository));
@@ -155,16 +154,16 @@ net::Task<api::RepositorySize> get_size(const std::shared_ptr<tasks::RepositoryS
                                 usage->manifests, usage->imported, usage->bytes};
 }
 
-net::Task<api::TagList> list_tags(Client& client, Search search) {
+net::Task<api::TagList> list_tags(Catalog& catalog, Search search) {
   KR_CO_TRY(const Repository repository, Repository::parse(search.name));
   KR_CO_TRY(const std::uint32_t limit, limit_of(search));
-  if (search.sort == "time") co_return co_await list_newest_tags(client, repository, search);
+  if (search.sort == "time") co_return co_await list_newest_tags(catalog, repository, search);
   if (search.sort != "name") co_return fail(Code::kInvalidArgument, "sort must be name or time");
   std::vector<api::Tag> found;
   bool more = true;
   for (int scans = 0; more && found.size() < search.limit && scans < kScansMax; ++scans) {
     KR_CO_TRY(const auto page,
-              co_await client.list_tags(repository, search.after, search.q.empty() ? limit : kPageMax));
+              co_await catalog.stored_tags(repository, search.after, search.q.empty() ? limit : kPageMax));
     if (!page.repository_known) co_return fail(Code::kNotFound, "repository {} not found", repository.str());
     more = page.more;
     for (const auto& [tag, row] : page.tags) {
@@ -179,31 +178,31 @@ net::Task<api::TagList> list_tags(Client& client, Search search) {
   co_return api::TagList{repository.str(), std::move(found), more ? search.after : api::Text()};
 }
 
-net::Task<metadata::TagRow> existing_tag(Client& client, QualifiedTag name) {
-  KR_CO_TRY(auto found, co_await metadata::find_tag(client, name.repository, name.tag, metadata::Intent::kChange));
+net::Task<metadata::TagRow> existing_tag(Catalog& catalog, QualifiedTag name) {
+  KR_CO_TRY(auto found, co_await catalog::find_tag(catalog, name.repository, name.tag, Intent::kChange));
   if (!found.row) co_return fail(Code::kNotFound, "tag {} not found", name.str());
   co_return *std::move(found.row);
 }
 
-net::Task<api::Tag> get_tag(Client& client, Change request) {
+net::Task<api::Tag> get_tag(Catalog& catalog, Change request) {
   KR_CO_TRY(const auto name, QualifiedTag::parse(request.tag));
-  if (metadata::has_upstream(client, name.repository)) {
-    KR_CO_TRY(const auto pulled, co_await metadata::find_tag(client, name.repository, name.tag));
+  if (catalog.has_upstream(name.repository)) {
+    KR_CO_TRY(const auto pulled, co_await catalog::find_tag(catalog, name.repository, name.tag));
     if (!pulled.row) co_return fail(Code::kNotFound, "tag {} not found", name.str());
   }
-  KR_CO_TRY(const auto row, co_await existing_tag(client, name));
+  KR_CO_TRY(const auto row, co_await existing_tag(catalog, name));
   co_return tag_of(name.tag, row, name.repository.str());
 }
 
-net::Task<api::TagHistory> get_history(Client& client, Change request) {
+net::Task<api::TagHistory> get_history(Catalog& catalog, Change request) {
   KR_CO_TRY(const auto name, QualifiedTag::parse(request.tag));
-  KR_CO_TRY(const auto history, co_await metadata::tag_history(client, name));
+  KR_CO_TRY(const auto history, co_await catalog.history(name));
   std::vector<api::TagEvent> events;
   for (const metadata::TagEvent& event : history.events) {
     api::TagEvent shown{change_of(event.change), event.revision, {}, events.empty() && history.current};
     if (event.digest) {
       shown.digest = event.digest->str();
-      KR_CO_TRY(const auto manifest, co_await client.get_manifest(name.repository, *event.digest));
+      KR_CO_TRY(const auto manifest, co_await catalog.stored_manifest(name.repository, *event.digest));
       shown.available = manifest.row.has_value();
     }
     events.push_back(std::move(shown));
@@ -216,16 +215,23 @@ Expectation expectation_of(std::optional<std::uint64_t> revision) {
   return *revision == 0 ? Expectation::absent() : Expectation::at(*revision);
 }
 
+registry::Precondition precondition_of(std::optional<std::uint64_t> revision) {
+  registry::Precondition precondition;
+  if (revision == 0U) precondition.if_none_match = {"*"};
+  if (revision > 0U) precondition.if_match = {std::to_string(*revision)};
+  return precondition;
+}
+
 /// `reference` is a tag or digest in the repository.
-net::Task<Digest> resolve(Client& client, Repository repository, std::string reference) {
+net::Task<Digest> resolve(Catalog& catalog, Repository repository, std::string reference) {
   if (!reference.contains(':')) {
     KR_CO_TRY(const TagName tag, TagName::parse(reference));
-    KR_CO_TRY(const auto row, co_await existing_tag(client, {repository, tag}));
+    KR_CO_TRY(const auto row, co_await existing_tag(catalog, {repository, tag}));
     co_return row.digest;
   }
   KR_CO_TRY(const auto name, DigestName::parse(reference));
-  KR_CO_TRY(const Digest digest, co_await metadata::find_content(client, name));
-  KR_CO_TRY(const auto found, co_await metadata::find_manifest(client, repository, digest, metadata::Intent::kChange));
+  KR_CO_TRY(const Digest digest, co_await catalog::find_content(catalog, name));
+  KR_CO_TRY(const auto found, co_await catalog::find_manifest(catalog, repository, digest, Intent::kChange));
   if (!found.row) co_return fail(Code::kNotFound, "{} has no manifest {}", repository.str(), reference);
   co_return digest;
 }
@@ -243,54 +249,54 @@ Result<Digest> revert_target(const std::string& revert, const metadata::TagHisto
   return fail(Code::kNotFound, "the tag's history has no image at revision {}", revision);
 }
 
-net::Task<> put_tag(metadata::ManifestReader read, Client& client, http::Exchange& exchange, Change request) {
+net::Task<> put_tag(Catalog& catalog, http::Exchange& exchange, Change request) {
   const http::RequestHead& head = exchange.request();
-  metadata::TagAssignment assignment;
+  catalog::TagAssignment assignment;
   KR_CO_TRY(assignment.name, QualifiedTag::parse(request.tag));
-  assignment.expect = expectation_of(request.if_revision);
+  assignment.precondition = precondition_of(request.if_revision);
   const QualifiedTag& name = assignment.name;
   const auto& to = request.to;
   if (to.has_value() == request.revert.has_value())
     co_return fail(Code::kInvalidArgument, "specify either `to` or `revert`");
-  const bool is_conditional = assignment.expect != Expectation::any();
-  if (is_conditional) KR_CO_CHECK(co_await metadata::prepare_tag_change(client, name.repository, name.tag));
   if (to) {
-    KR_CO_TRY(assignment.manifest, co_await resolve(client, name.repository, *to));
+    KR_CO_TRY(assignment.manifest, co_await resolve(catalog, name.repository, *to));
   } else {
-    KR_CO_TRY(const auto history, co_await metadata::tag_history(client, name));
+    KR_CO_TRY(const auto history, co_await catalog.history(name));
     KR_CO_TRY(assignment.manifest, revert_target(*request.revert, history));
     // A push that arrives meanwhile must not be undone unseen.
-    if (!is_conditional)
-      assignment.expect = history.current ? Expectation::at(history.current->revision) : Expectation::absent();
+    assignment.expect = history.current ? Expectation::at(history.current->revision) : Expectation::absent();
   }
   assignment.keep = !may(head, http::Verb::kOverwrite, name.repository.str());
   assignment.request = http::info_of(head, to ? TagAction::kSet : TagAction::kRevert);
   if (head.audit) head.audit->note("digest", assignment.manifest.str());
-  KR_CO_TRY(const auto written, co_await metadata::assign_tag(client, std::move(read), assignment));
-  if (!written.done) co_return co_await respond_with_conflict(exchange, written.row);
-  co_return co_await api::reply(exchange, tag_of(name.tag, *written.row, name.repository.str()));
+  KR_CO_TRY(const auto written, co_await catalog::assign_tag(catalog, assignment));
+  if (written.lost()) co_return co_await respond_with_conflict(exchange, written.winner);
+  const api::Tag tag = tag_of(name.tag, *written.tag, name.repository.str());
+  if (written.warning.empty()) co_return co_await api::reply(exchange, tag);
+  http::Headers headers{{"Content-Type", "application/json"}, {"Warning", registry::warning_of(written.warning)}};
+  co_return co_await exchange.reply(200, std::move(headers), message_text(tag) + "\n");
 }
 
-net::Task<> delete_tag(Client& client, http::Exchange& exchange, Change request) {
+net::Task<> delete_tag(Catalog& catalog, http::Exchange& exchange, Change request) {
   KR_CO_TRY(const auto name, QualifiedTag::parse(request.tag));
   const Expectation expect = expectation_of(request.if_revision);
   KR_CO_TRY(const auto written,
-            co_await client.delete_tag(name.repository, name.tag, expect, false, http::info_of(exchange.request())));
-  if (!written.done) co_return co_await respond_with_conflict(exchange, written.row);
+            co_await catalog.delete_tag(name.repository, name.tag, expect, http::info_of(exchange.request())));
+  if (written.lost()) co_return co_await respond_with_conflict(exchange, written.winner);
   co_return co_await api::reply(exchange, api::RemovedTag{name.repository.str(), name.tag.str()});
 }
 
 }  // namespace
 
-void add_catalog_routes(http::Router& router, metadata::Client& metadata, metadata::ManifestReader read) {
-  const api::Binder serve(router, std::ref(metadata));
+void add_catalog_routes(http::Router& router, catalog::Catalog& catalog) {
+  const api::Binder serve(router, std::ref(catalog));
   serve(api::kCatalog.repositories, list_repositories);
   serve(api::kCatalog.tags, list_tags);
   serve(api::kCatalog.untagged, list_untagged);
-  serve(api::kCatalog.size, std::bind_front(get_size, std::make_shared<tasks::RepositorySizes>(metadata)));
+  serve(api::kCatalog.size, std::bind_front(get_size, std::make_shared<tasks::RepositorySizes>(catalog.metadata())));
   serve(api::kCatalog.history, get_history);
   serve(api::kCatalog.tag, get_tag);
-  serve(api::kCatalog.set_tag, std::bind_front(put_tag, read));
+  serve(api::kCatalog.set_tag, put_tag);
   serve(api::kCatalog.remove_tag, delete_tag);
 }
 

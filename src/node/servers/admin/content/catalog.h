@@ -2,13 +2,13 @@
 // The /catalog routes (docs/reference/http-api.md), behind `kraken repo ls`, `kraken tag` and the web console. Callers
 // need the same permissions as on the registry port.
 //
-// Threads: handlers run on any loop. The client outlives the server.
+// Threads: handlers run on any loop. The catalog outlives the server.
 
 #include "http/router.h"
-#include "src/node/metadata/manifest_push.h"
+#include "src/node/catalog/catalog.h"
 
 namespace kraken::admin {
 
-void add_catalog_routes(http::Router& router, metadata::Client& metadata, metadata::ManifestReader read);
+void add_catalog_routes(http::Router& router, catalog::Catalog& catalog);
 
 }  // namespace kraken::admin

@@ -6,7 +6,8 @@
 #include "src/api/binder.h"
 #include "src/api/teams.h"
 #include "src/base/human.h"
-#include "src/node/metadata/undelete.h"
+#include "src/node/catalog/undelete.h"
+#include "src/node/metadata/deleted_tags.h"
 #include "src/node/upkeep/repository_removal.h"
 
 namespace kraken::admin {
@@ -16,8 +17,7 @@ using json = nlohmann::ordered_json;
 
 struct Deps {
   jobs::Runner& runner;
-  metadata::Client& metadata;
-  metadata::ManifestReader read;
+  catalog::Catalog& catalog;
   tasks::PushLoad push_load;
 };
 
@@ -29,7 +29,7 @@ Result<Repository> administered(const http::RequestHead& head, std::string_view 
 
 net::Task<api::RepositoryContent> show(const Deps& deps, const http::RequestHead& head, api::ByName request) {
   KR_CO_TRY(Repository repository, administered(head, request.name));
-  KR_CO_TRY(const auto content, co_await tasks::content_of(deps.metadata, std::move(repository)));
+  KR_CO_TRY(const auto content, co_await tasks::content_of(deps.catalog, std::move(repository)));
   co_return api::RepositoryContent{content.tags, content.untagged};
 }
 
@@ -44,7 +44,7 @@ net::Task<void> run_removal(Deps deps, Repository repository, RequestInfo reques
   };
   for (tasks::Removal removal{.more = true}; removal.more;) {  // while the backend's images are being imported
     KR_CO_CHECK(run.check());
-    KR_CO_TRY(removal, co_await tasks::remove_repository(deps.metadata, deps.push_load, repository, request, progress));
+    KR_CO_TRY(removal, co_await tasks::remove_repository(deps.catalog, deps.push_load, repository, request, progress));
     if (!removal.more) run.set_result(json_of(removal));
   }
   co_return Result<>();
@@ -57,14 +57,15 @@ net::Task<void> remove(const Deps& deps, http::Exchange& exchange, api::ByName n
     co_return co_await jobs::serve(exchange, deps.runner,
                                    {.kind = jobs::kRepositoryRemoval, .subject = repository.str()},
                                    std::bind_front(run_removal, deps, repository, request));
-  KR_CO_TRY(const auto removal, co_await tasks::remove_repository(deps.metadata, deps.push_load, repository, request));
+  KR_CO_TRY(const auto removal, co_await tasks::remove_repository(deps.catalog, deps.push_load, repository, request));
   co_return co_await api::reply(exchange, json_of(removal));
 }
 
 net::Task<api::DeletedTags> show_deleted(const Deps& deps, const http::RequestHead& head, api::ByName request) {
   KR_CO_TRY(Repository repository, administered(head, request.name));
-  KR_CO_TRY(const Duration now, co_await deps.metadata.tick(deps.metadata.shards().of(repository)));
-  KR_CO_TRY(const auto deleted, co_await metadata::deleted_tags(deps.metadata, std::move(repository)));
+  metadata::Client& client = deps.catalog.metadata();
+  KR_CO_TRY(const Duration now, co_await client.tick(client.shards().of(repository)));
+  KR_CO_TRY(const auto deleted, co_await metadata::deleted_tags(client, std::move(repository)));
   api::DeletedTags out;
   for (const auto& one : deleted)
     out.tags.push_back({one.tag.str(), one.row.digest.str(), in_seconds(now - one.row.time)});
@@ -82,8 +83,8 @@ net::Task<api::Undeleted> undelete(const Deps& deps, const http::RequestHead& he
     KR_CO_TRY(QualifiedTag tag, QualifiedTag::parse(name));
     what = std::move(tag.tag);
   }
-  KR_CO_TRY(const auto back, co_await metadata::undelete(deps.metadata, deps.read, std::move(repository),
-                                                         std::move(what), http::actor_of(head)));
+  KR_CO_TRY(const auto back,
+            co_await catalog::undelete(deps.catalog, std::move(repository), std::move(what), http::actor_of(head)));
   api::Undeleted out{back.manifest.str()};
   for (const TagName& tag : back.tags) out.tags.push_back(tag.str());
   co_return out;
@@ -91,9 +92,9 @@ net::Task<api::Undeleted> undelete(const Deps& deps, const http::RequestHead& he
 
 }  // namespace
 
-void add_repository_routes(http::Router& router, jobs::Runner& runner, metadata::Client& metadata,
-                           metadata::ManifestReader read, tasks::PushLoad push_load) {
-  const api::Binder serve(router, Deps{runner, metadata, read, push_load});
+void add_repository_routes(http::Router& router, jobs::Runner& runner, catalog::Catalog& catalog,
+                           tasks::PushLoad push_load) {
+  const api::Binder serve(router, Deps{runner, catalog, push_load});
   serve(api::kRepositories.show, show);
   serve(api::kRepositories.remove, remove);
   serve(api::kRepositories.deleted, show_deleted);
