@@ -16,7 +16,7 @@
 #include <string>
 
 #include "src/core/block_list.h"
-#include "src/node/metadata/port.h"
+#include "src/node/metadata/client.h"
 #include "src/node/metadata/state/machine.h"
 #include "storage/kv/overlay.h"
 
@@ -70,6 +70,18 @@ class MapView final : public kv::View {
 
  private:
   std::array<std::map<std::string, std::string, std::less<>>, kv::kFamilies> families_;
+};
+
+/// A cluster whose state a test sets.
+struct FakeCluster final : ClusterState {
+  explicit FakeCluster(std::string its_id = "") : id(std::move(its_id)) {}
+  std::string cluster_id() const override { return id; }
+  Result<> may_propose() const override { return proposals; }
+  bool is_upgrade_finished() const override { return is_upgraded; }
+
+  std::string id;
+  Result<> proposals;
+  bool is_upgraded = true;
 };
 
 class FakePort final : public Port {

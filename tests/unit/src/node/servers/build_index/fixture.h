@@ -6,7 +6,6 @@
 #include "http/router.h"
 #include "src/api/health.h"
 #include "src/node/servers/build_index/routes.h"
-#include "src/node/servers/build_index/store.h"
 #include "tests/unit/src/registry/oci/http_harness.h"
 #include "tests/unit/src/registry/oci/recorded_blobs.h"
 
@@ -16,7 +15,7 @@ class BuildIndexTest : public ::testing::Test {
  protected:
   BuildIndexTest() {
     http::Router router;
-    add_routes(router, {.tags = &tags_, .store = &store_, .origin_address = "127.0.0.1:15030", .pulls = &pulls_});
+    add_routes(router, {.catalog = &catalog_, .store = &store_, .origin_address = "127.0.0.1:15030", .pulls = &pulls_});
     api::add_health(router, {});
     http_ = std::make_unique<kraken::test::HttpHarness>(std::move(router));
   }
@@ -39,7 +38,7 @@ class BuildIndexTest : public ::testing::Test {
   registry::test::RecordedBlobs blobs_{metadata_};
   registry::test::ScriptedManifests manifests_;
   const content::Store store_{port_.blocks, blobs_, manifests_};
-  ClusterTags tags_{metadata_, registry::test::manifest_reader(&store_)};
+  catalog::Catalog catalog_{metadata_, {registry::test::manifest_reader(&store_)}};
   registry::test::HeardPulls pulls_;
   std::unique_ptr<kraken::test::HttpHarness> http_;
 };

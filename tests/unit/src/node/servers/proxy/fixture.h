@@ -6,7 +6,7 @@
 
 #include "http/router.h"
 #include "src/api/health.h"
-#include "src/node/servers/proxy/cluster_manifests.h"
+#include "src/node/servers/proxy/registry_catalog.h"
 #include "src/node/servers/proxy/routes.h"
 #include "tests/unit/src/registry/oci/http_harness.h"
 #include "tests/unit/src/registry/oci/recorded_blobs.h"
@@ -73,7 +73,8 @@ class ProxyTest : public ::testing::Test {
   metadata::test::FakePort port_;
   metadata::Client metadata_{port_, port_.shards(), port_.blocks};
   registry::test::RecordedBlobs blobs_{metadata_};
-  ClusterManifests manifests_{metadata_, registry::test::manifest_reader(&store_), blobs_};
+  catalog::Catalog catalog_{metadata_, {registry::test::manifest_reader(&store_), &blobs_}};
+  RegistryCatalog manifests_{catalog_};
   const content::Store store_{port_.blocks, blobs_, manifests_};
   std::unique_ptr<kraken::test::HttpHarness> http_;
 };

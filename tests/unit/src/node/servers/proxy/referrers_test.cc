@@ -3,7 +3,6 @@
 #include <thread>
 
 #include "src/net/loop.h"
-#include "src/node/servers/proxy/cluster_referrers.h"
 #include "tests/unit/src/node/servers/proxy/fixture.h"
 
 namespace kraken::proxy::test {
@@ -16,7 +15,7 @@ class ReferrersTest : public ProxyTest {
   ReferrersTest() {
     http::Router router;
     Deps deps;
-    deps.registry = {&store_, &blobs_, &manifests_, &manifests_, &referrers_};
+    deps.registry = {&store_, &blobs_, &manifests_, &manifests_, &manifests_};
     add_routes(router, std::move(deps));
     http_ = std::make_unique<kraken::test::HttpHarness>(std::move(router));
   }
@@ -58,8 +57,6 @@ class ReferrersTest : public ProxyTest {
     for (const json& one : json::parse(reply.body)["manifests"]) out.insert(one["annotations"]["note"]);
     return out;
   }
-
-  ClusterReferrers referrers_{metadata_, store_};
 };
 
 TEST_F(ReferrersTest, AnUnknownSubjectHasNone) {

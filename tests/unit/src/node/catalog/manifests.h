@@ -7,7 +7,7 @@
 #include <map>
 #include <set>
 
-#include "src/node/metadata/manifest_push.h"
+#include "src/node/catalog/catalog.h"
 #include "tests/unit/src/node/metadata/fake_port.h"
 
 namespace kraken::metadata::test {
@@ -42,14 +42,14 @@ class Manifests : public testing::Test {
     commit.push = mark;
     commit.generation = is_unwatched_
                             ? run(client_.propose(state::Arrive{digest, mark})).value().blob.value().generation
-                            : run(client_.arrive(digest, mark)).value().generation;
+                            : run(client_.blobs.arrive(digest, mark)).value().generation;
     commit.holders = {{StoreId(StoreId::Raw{1}), "origin0", false}};
     commit.metainfo.digest = digest;
     commit.metainfo.length = 1;
     commit.metainfo.piece_length = 4;
     commit.metainfo.piece_sums = {7};
     commit.owners = 1;
-    EXPECT_TRUE(run(client_.commit(std::move(commit))));
+    EXPECT_TRUE(run(client_.blobs.commit(std::move(commit))));
     contents_[digest] = content;
     return digest;
   }
@@ -69,17 +69,19 @@ class Manifests : public testing::Test {
     return R"({"schemaVersion":2,"manifests":[)" + list + "]}";
   }
 
-  Result<ManifestPushed> push(const std::string& body, Repository into = repository(),
-                              std::vector<TagName> tags = {tag()}) {
+  Result<catalog::Written> push(const std::string& body, Repository into = repository(),
+                                std::vector<TagName> tags = {tag()}) {
     push_blob(body);
-    ManifestPush push = push_of(std::move(into), Digest::of(body), body.size(), Manifest::parse(body, "").value());
+    catalog::ManifestPush push =
+        catalog::push_of(std::move(into), Digest::of(body), body.size(), Manifest::parse(body, "").value());
     push.tags = std::move(tags);
-    return run(push_manifest(client_, std::move(push), reader_));
+    return run(catalog_->put(std::move(push)));
   }
   /// By a PutManifest without extensions: what an index names is a blob like any other, and no row keeps it listed.
   Digest push_bare(const std::string& body, std::vector<TagName> tags = {tag()}) {
     const Digest digest = push_blob(body);
-    const ManifestPush parsed = push_of(repository(), digest, body.size(), Manifest::parse(body, "").value());
+    const catalog::ManifestPush parsed =
+        catalog::push_of(repository(), digest, body.size(), Manifest::parse(body, "").value());
     state::PutManifest put;
     put.repository = repository();
     put.manifest = digest;
@@ -96,10 +98,10 @@ class Manifests : public testing::Test {
     return digest;
   }
   bool has(const Digest& manifest, Repository in = repository()) {
-    return run(client_.get_manifest(std::move(in), manifest)).value().row.has_value();
+    return run(client_.manifests.get(std::move(in), manifest)).value().row.has_value();
   }
   bool has_tag(TagName name = tag()) {
-    return run(client_.get_tag(repository(), std::move(name))).value().row.has_value();
+    return run(client_.tags.get(repository(), std::move(name))).value().row.has_value();
   }
 
   boost::asio::io_context loop_;
@@ -108,29 +110,29 @@ class Manifests : public testing::Test {
   bool sparse_ = false;
   bool is_unwatched_ = false;  // blobs get no collection row
   std::uint64_t random_ = 0;
-  ClientOptions options() {
-    ClientOptions options;
-    options.random = [this] { return ++random_; };
-    options.sparse_indexes = [this](const Repository&) { return sparse_; };
-    options.from_remotes = [this](MissingImages missing) { return from_tokyo(std::move(missing)); };
-    return options;
+  Client client_{port_, port_.shards(), port_.blocks, {.random = [this] { return ++random_; }}};
+  std::unique_ptr<catalog::Catalog> make_catalog(catalog::QuotaPort* quotas = nullptr) {
+    catalog::Policy policy{.quotas = quotas};
+    policy.sparse_indexes = [this](const Repository&) { return sparse_; };
+    policy.from_remotes = [this](catalog::MissingImages missing) { return from_tokyo(std::move(missing)); };
+    const auto reader = [this](Repository in, Digest digest) { return read(std::move(in), digest); };
+    return std::make_unique<catalog::Catalog>(client_, catalog::Bodies{.read = reader}, std::move(policy));
   }
-  Client client_{port_, port_.shards(), port_.blocks, options()};
+  std::unique_ptr<catalog::Catalog> catalog_ = make_catalog();
   /// A remote cluster that has `elsewhere_`.
-  net::Task<std::string> from_tokyo(MissingImages missing) {
+  net::Task<std::string> from_tokyo(catalog::MissingImages missing) {
     asked_ = std::move(missing);
     for (const Digest& digest : asked_.manifests)
       if (elsewhere_.erase(digest) == 0) co_return std::string("tokyo does not have it either");
     co_return std::string();
   }
   std::set<Digest> elsewhere_;  // blobs that come here only when they are asked for
-  MissingImages asked_{repository(), {}, {}};
+  catalog::MissingImages asked_{repository(), {}, {}};
   int reads_ = 0;
-  ManifestReader reader_ = [this](Repository in, Digest digest) { return read(std::move(in), digest); };
   net::Task<std::string> read(Repository in, Digest digest) {
     ++reads_;
     if (elsewhere_.contains(digest)) co_return fail(Code::kNotFound, "no blob {}", digest.str());
-    KR_CO_TRY(const auto found, co_await client_.get_blob_in(std::move(in), digest));
+    KR_CO_TRY(const auto found, co_await client_.blobs.get_in(std::move(in), digest));
     if (!found.readable()) co_return fail(Code::kNotFound, "no blob {}", digest.str());
     if (!contents_.contains(digest)) co_return fail(Code::kUnavailable, "no holder of {} answers", digest.str());
     co_return contents_.at(digest);

@@ -1,8 +1,9 @@
 // What was deleted by mistake comes back whole, or not at all.
 
-#include "src/node/metadata/undelete.h"
+#include "src/node/catalog/undelete.h"
 
-#include "tests/unit/src/node/metadata/manifests.h"
+#include "src/node/metadata/deleted_tags.h"
+#include "tests/unit/src/node/catalog/manifests.h"
 
 namespace kraken::metadata::test {
 namespace {
@@ -11,17 +12,19 @@ class Undelete : public Manifests {
  protected:
   Digest push_tagged(const std::string& seed, std::vector<TagName> tags) {
     push_image_blobs(seed);
-    EXPECT_EQ(push(image(seed), repository(), std::move(tags)).value().what, ManifestPushed::What::kStored);
+    EXPECT_EQ(push(image(seed), repository(), std::move(tags)).value().what, catalog::Written::What::kStored);
     return Digest::of(image(seed));
   }
-  Result<Undeleted> undelete_it(std::variant<TagName, Digest> what) {
-    return run(undelete(client_, reader_, repository(), std::move(what)));
+  Result<catalog::Undeleted> undelete_it(std::variant<TagName, Digest> what) {
+    return run(catalog::undelete(*catalog_, repository(), std::move(what)));
   }
   std::optional<Digest> named(TagName name) {
-    const auto found = run(client_.get_tag(repository(), std::move(name))).value();
+    const auto found = run(client_.tags.get(repository(), std::move(name))).value();
     return found.row ? std::optional(found.row->digest) : std::nullopt;
   }
-  void erase_tag(TagName name) { ASSERT_TRUE(run(client_.delete_tag(repository(), std::move(name))).value().done); }
+  void erase_tag(TagName name) {
+    ASSERT_FALSE(run(catalog_->delete_tag(repository(), std::move(name))).value().lost());
+  }
 };
 
 TEST_F(Undelete, ATagNamesAgainWhatItNamed) {
@@ -39,17 +42,17 @@ TEST_F(Undelete, ATagNamesAgainWhatItNamed) {
 
 TEST_F(Undelete, WithATagItsDeletedManifestComesToo) {
   const Digest old = push_tagged("old", {tag()});
-  ASSERT_TRUE(run(client_.delete_manifest(repository(), old)));
+  ASSERT_TRUE(run(catalog_->delete_manifest(repository(), old)));
   ASSERT_TRUE(undelete_it(tag()));
   EXPECT_TRUE(has(old));
-  EXPECT_EQ(run(client_.delete_blob_in(repository(), Digest::of("layer old"))).error().code, Code::kConflict)
+  EXPECT_EQ(run(client_.blobs.remove_in(repository(), Digest::of("layer old"))).error().code, Code::kConflict)
       << "its references are there";
 }
 
 TEST_F(Undelete, AManifestComesWithTheTagsThatWentWithItUnlessTheyWerePushedSince) {
   const Digest old = push_tagged("old", {tag("a"), tag("b"), tag("c")});
   erase_tag(tag("c"));
-  ASSERT_TRUE(run(client_.delete_manifest(repository(), old)));
+  ASSERT_TRUE(run(catalog_->delete_manifest(repository(), old)));
   const Digest later = push_tagged("later", {tag("b")});
   EXPECT_EQ(undelete_it(old).value().tags, std::vector{tag("a")});
   EXPECT_EQ(named(tag("a")), old);
@@ -61,7 +64,7 @@ TEST_F(Undelete, AManifestComesWithTheTagsThatWentWithItUnlessTheyWerePushedSinc
 TEST_F(Undelete, WhatNobodyDeletedOrHasGoneIsSaid) {
   EXPECT_EQ(undelete_it(tag()).error().code, Code::kNotFound);
   const Digest old = push_tagged("old", {tag()});
-  ASSERT_TRUE(run(client_.delete_manifest(repository(), old)));
+  ASSERT_TRUE(run(catalog_->delete_manifest(repository(), old)));
   elsewhere_.insert(old);  // nobody here has it
   const auto refused = undelete_it(tag());
   EXPECT_EQ(refused.error().code, Code::kNotFound);

@@ -6,6 +6,7 @@
 
 #include <boost/asio/io_context.hpp>
 
+#include "src/node/catalog/lookup.h"
 #include "tests/unit/src/node/metadata/fake_port.h"
 
 namespace kraken::metadata::test {
@@ -27,15 +28,12 @@ class Aliases : public testing::Test {
     loop_.run();
     return out ? *std::move(out) : Result<T>(fail(Code::kInternal, "the task did not end"));
   }
-  ClientOptions options() {
-    ClientOptions options;
-    options.sparse_indexes = [](const Repository& in) { return in.str() == "mirror/app"; };
-    return options;
-  }
 
   const Repository repository = Repository::parse("library/app").value();
   FakePort port{Shards::make(8).value()};
-  Client client{port, port.shards(), port.blocks, options()};
+  Client client{port, port.shards(), port.blocks};
+  catalog::Catalog catalog{
+      client, {}, {.sparse_indexes = [](const Repository& in) { return in.str() == "mirror/app"; }}};
 
  private:
   boost::asio::io_context loop_;
@@ -59,14 +57,14 @@ TEST_F(Aliases, AreTranslatedInAManifestAndNamedAsItDoes) {
   ASSERT_TRUE(run(put_alias(client, kName, kContent)));
   const DigestName unknown = DigestName::sha512_of("b");
   std::vector<Descriptor> references = {described(kName), described(Digest::of("c")), described(kContent)};
-  EXPECT_TRUE(run(translate(client, repository, references)).value().empty());
+  EXPECT_TRUE(run(catalog::translate(catalog, repository, references)).value().empty());
   ASSERT_EQ(references.size(), 2U) << "one content under two names is one reference";
   EXPECT_EQ(references[0].digest, kContent);
   EXPECT_EQ(written_as(kContent, references), kName);
   EXPECT_EQ(written_as(Digest::of("c"), references), DigestName(Digest::of("c")));
 
   references.push_back(described(unknown));
-  EXPECT_EQ(run(translate(client, repository, references)).value(),
+  EXPECT_EQ(run(catalog::translate(catalog, repository, references)).value(),
             (std::vector<DigestName>{unknown, kName, DigestName(Digest::of("c"))}))
       << "none of which was ever pushed";
 }
@@ -76,8 +74,8 @@ TEST_F(Aliases, ImagesThatAnIndexMayLackAreLeftOut) {
   child.is_manifest = true;
   child.media_type = media_type::kOciManifest;
   std::vector<Descriptor> references = {child, described(Digest::of("c"))};
-  EXPECT_EQ(run(translate(client, repository, references)).value().size(), 2U);
-  EXPECT_TRUE(run(translate(client, Repository::parse("mirror/app").value(), references)).value().empty());
+  EXPECT_EQ(run(catalog::translate(catalog, repository, references)).value().size(), 2U);
+  EXPECT_TRUE(run(catalog::translate(catalog, Repository::parse("mirror/app").value(), references)).value().empty());
   ASSERT_EQ(references.size(), 1U);
   EXPECT_EQ(references[0].digest, Digest::of("c"));
 }

@@ -1,6 +1,6 @@
 // How lookups of a tag at an upstream are shared and paced, on a manual clock.
 
-#include "src/node/blobs/backends/upstream_tags.h"
+#include "src/node/catalog/backends/upstream_tags.h"
 
 #include <gtest/gtest.h>
 
@@ -9,7 +9,7 @@
 #include "src/net/loop.h"
 #include "src/net/manual_clock.h"
 
-namespace kraken::blobs {
+namespace kraken::catalog {
 namespace {
 
 using namespace std::chrono_literals;
@@ -119,4 +119,4 @@ TEST_F(UpstreamTagsTest, OnlyPullsWithoutACachedValueWaitForALateRequest) {
 }
 
 }  // namespace
-}  // namespace kraken::blobs
+}  // namespace kraken::catalog
