@@ -37,8 +37,7 @@ net::Task<> reply_json(http::Exchange& exchange, const std::string& json, int st
 }
 
 net::Task<> send_answer(http::Exchange& exchange, http::Answer answer) {
-  if (exchange.request().route.api == kAdministration && answer.headers.first("Content-Type") == kJsonType)
-    forbid_storing(answer.headers);
+  if (answer.headers.first("Content-Type") == kJsonType) forbid_storing(answer.headers);
   return exchange.reply(answer.status, std::move(answer.headers), std::move(answer.body));
 }
 

@@ -34,7 +34,7 @@ Result<Parameters> parse_parameters(const http::RequestHead& head) {
 net::Task<> failure(Error error);
 net::Task<> reply_text(http::Exchange& exchange, std::string text, int status = 200);
 net::Task<> reply_json(http::Exchange& exchange, const std::string& json, int status = 200);
-/// Forbids browsers to store or sniff the JSON of an administrative route.
+/// Forbids browsers to store or sniff JSON.
 net::Task<> send_answer(http::Exchange& exchange, http::Answer answer);
 /// Responds with an empty 200 after `work`, unless that has responded.
 net::Task<> reply_when_done(http::Exchange& exchange, net::Task<> work);
@@ -70,6 +70,12 @@ class Binder {
 
   template <class Parameters, class Response, class Body>
   void operator()(const Typed<Parameters, Response, Body>& route, auto handler) const {
+    router_.add(route, bind(route, handler));
+  }
+
+  /// Makes the handler without adding it, for a route that refuses some callers before it reads their requests.
+  template <class Parameters, class Response, class Body>
+  http::Handler bind(const Typed<Parameters, Response, Body>& route, auto handler) const {
     http::Handler bound = [*this, handler, route](http::Exchange& exchange) {
       if (const Result<> met = precondition_ ? precondition_() : Result<>(); !met) return failure(met.error());
       if constexpr (std::is_void_v<Parameters>) {
@@ -81,7 +87,7 @@ class Binder {
       }
     };
     if (route.action == kCoordinate) bound = with_error_codes(std::move(bound));
-    router_.add(route, std::move(bound));
+    return bound;
   }
 
  private:

@@ -16,6 +16,12 @@ Result<> read_parameter(const char* name, const std::string& text, bool& value) 
   return {};
 }
 
+Result<> read_parameter(const char* name, const std::string& text, Flag& value) {
+  value.is_set = text == "true";
+  if (value.is_set || text == "false" || text.empty()) return {};
+  return fail(Code::kInvalidArgument, "invalid {}={}: expected true or false", name, text);
+}
+
 Result<std::uint64_t> read_number(const char* name, const std::string& text, std::uint64_t max) {
   const auto number = config::parse_integer(text);
   if (!number || *number > max) return fail(Code::kInvalidArgument, "{} must be a number, not \"{:.20}\"", name, text);

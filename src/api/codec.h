@@ -28,6 +28,7 @@ concept OwnJson = requires(const T& value) {
 template <class T>
 concept HasFields = requires(T& value) { value.fields(0); };
 /// `headers` lists members as `fields` does, under the names of their headers. A bool is true if its header is present.
+/// A parameter may be a string_view, which then points into the request.
 template <class T>
 concept HasHeaders = requires(T& value) { value.headers(0); };
 
@@ -38,6 +39,30 @@ struct Bit {
   static Result<Bit> parse(std::string_view text) { return Bit{text == "1"}; }
   std::string str() const { return is_set ? "1" : "0"; }
   friend bool operator==(const Bit&, const Bit&) = default;
+};
+
+/// A flag that is exactly `true` or `false`, where a bool also takes `yes` and `on`. An empty one is false.
+struct Flag {
+  bool is_set = false;
+
+  std::string str() const { return is_set ? "true" : "false"; }
+  friend bool operator==(const Flag&, const Flag&) = default;
+};
+
+/// A parameter whose error begins with "parse <name>", as Uber Kraken's does.
+template <Textual T>
+struct UberText {
+  T value{};
+
+  std::string str() const { return value.str(); }
+};
+
+/// JSON that was rendered before, and whose bytes must arrive unchanged.
+struct VerbatimJson {
+  std::string text{};
+
+  static Result<VerbatimJson> parse(std::string_view bytes) { return VerbatimJson{std::string(bytes)}; }
+  std::string json() const { return text; }
 };
 
 template <Textual T>
@@ -68,7 +93,7 @@ void write_parameter(const T& value, [[maybe_unused]] Presence presence, auto ta
     if constexpr (requires { value == T(); }) {
       if (presence == Presence::kSparse && value == T()) return;
     }
-    if constexpr (Textual<T>) {
+    if constexpr (requires { value.str(); }) {
       take(value.str());
     } else if constexpr (std::is_same_v<T, std::string>) {
       take(value);
@@ -80,6 +105,7 @@ void write_parameter(const T& value, [[maybe_unused]] Presence presence, auto ta
 
 Result<> read_parameter(const char* name, std::string text, std::string& value);
 Result<> read_parameter(const char* name, const std::string& text, bool& value);
+Result<> read_parameter(const char* name, const std::string& text, Flag& value);
 Result<std::uint64_t> read_number(const char* name, const std::string& text, std::uint64_t max);
 template <std::unsigned_integral T>
 Result<> read_parameter(const char* name, const std::string& text, T& value) {
@@ -90,6 +116,13 @@ Result<> read_parameter(const char* name, const std::string& text, T& value) {
 template <Textual T>
 Result<> read_parameter(const char* /*name*/, const std::string& text, T& value) {
   KR_TRY(value, T::parse(text));
+  return {};
+}
+template <class T>
+Result<> read_parameter(const char* name, const std::string& text, UberText<T>& parameter) {
+  auto parsed = T::parse(text);
+  if (!parsed) return fail(Code::kInvalidArgument, "parse {}: {}", name, parsed.error().detail);
+  parameter.value = *std::move(parsed);
   return {};
 }
 template <class T>
@@ -122,6 +155,8 @@ Result<> read_headers(const http::Headers& headers, T& message) {
       [&]<class Member>(const char* name, Member& value, [[maybe_unused]] Presence presence = Presence::kSparse) {
         if constexpr (std::is_same_v<Member, bool>) {
           value = headers.has(name);
+        } else if constexpr (std::is_same_v<Member, std::string_view>) {
+          value = headers.first(name);
         } else if (read && headers.has(name)) {
           read = api::read_parameter(name, std::string(headers.first(name)), value);
         } else if (read && presence == Presence::kRequired) {

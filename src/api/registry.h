@@ -1,6 +1,7 @@
 #pragma once
 // The routes that container runtimes, hub clients and probes use.
 
+#include "src/api/messages/join.h"
 #include "src/api/route.h"
 
 namespace kraken::api {
@@ -67,13 +68,18 @@ inline constexpr struct Credentials {
   Route sso{kGet, "/sso", kNodePorts, kAnybody, kShow, kUber};
   Route install_script{kGet, "/install", kRegistryPort, kAnybody, kShow, kUber};
   Route install_package{kGet, "/install/package", kRegistryPort, kAnybody, kReadBlob, kUber};
-  Route authority{kGet, "/join", kIndexPorts, kAnybody, kShow, kUber};
-  Route join{kPost, "/join", kIndexPorts, kAnybody, kEnroll, kUber};
-  Route node_authority{kGet, "/join/node", kAdminPort, kAnybody, kShow, kUber};
-  Route join_node{kPost, "/join/node", kAdminPort, kAnybody, kEnroll, kUber};
-  Route list_join_tokens{kGet, "/join/tokens", kIndexPorts, kAdmin, kShow, kUber};
-  Route add_join_token{kPost, "/join/tokens", kIndexPorts, kAdmin, kAdminister, kUber};
-  Route revoke_join_token{kDelete, "/join/tokens/<id>", kIndexPorts, kAdmin, kAdminister, kUber};
+  /// A node has a thousand agents wait for twenty seconds.
+  static constexpr Limits kJoin{.body_bytes = 32 << 10, .response_bytes = 1 << 20, .timeout = std::chrono::seconds(40)};
+  Typed<void, Authority> authority{Route{kGet, "/join", kIndexPorts, kAnybody, kShow, kUber}, kJoin};
+  Typed<void, AgentCertificate, AgentJoin> join{Route{kPost, "/join", kIndexPorts, kAnybody, kEnroll, kUber}, kJoin};
+  Typed<void, Authority> node_authority{Route{kGet, "/join/node", kAdminPort, kAnybody, kShow, kUber}, kJoin};
+  Typed<void, NodeKeys, NodeJoin> join_node{
+      Route{kPost, "/join/node", kAdminPort, kAnybody, kEnroll, kUber},
+      {.body_bytes = 4096, .response_bytes = kJoin.response_bytes, .timeout = kJoin.timeout}};
+  Typed<void, JoinTokenList> list_join_tokens{Route{kGet, "/join/tokens", kIndexPorts, kAdmin, kShow, kUber}};
+  Typed<void, AddedJoinToken, NewJoinToken> add_join_token{
+      Route{kPost, "/join/tokens", kIndexPorts, kAdmin, kAdminister, kUber}};
+  Typed<ById, void> revoke_join_token{Route{kDelete, "/join/tokens/<id>", kIndexPorts, kAdmin, kAdminister, kUber}};
 } kCredentials;
 
 }  // namespace kraken::api

@@ -125,6 +125,11 @@ struct Typed : Route {
     return call;
   }
 
+  /// For a caller that looks at the status or the headers first.
+  static auto read(http::Answer answer, std::string_view sender) {
+    return read_response<Response>(std::move(answer), sender);
+  }
+
  private:
   Call<Response> without_body([[maybe_unused]] const Given& parameters) const {
     Call<Response> call(*this, limits);

@@ -1,19 +1,16 @@
 #include "src/api/table.h"
 
 #include <algorithm>
-#include <boost/pfr/core.hpp>
 
-#include "src/api/admin.h"
-#include "src/api/teams.h"
-#include "src/api/uber.h"
+#include "src/api/groups.h"
 #include "src/base/assert.h"
 
 namespace kraken::api {
 namespace {
 
-std::vector<Route> members_of(const auto&... groups) {
+std::vector<Route> all_routes() {
   std::vector<Route> all;
-  (boost::pfr::for_each_field(groups, [&](const Route& route) { all.push_back(route); }), ...);
+  for_each_route([&](const Route& route) { all.push_back(route); });
   return all;
 }
 
@@ -28,10 +25,7 @@ bool is_declared(const Route& route) {
 }  // namespace
 
 const std::vector<Route>& route_table() {
-  static const auto table =
-      members_of(kRegistry, kModels, kProbes, kCredentials, kBuildIndex, kOrigin, kTracker, kAgentApi, kBetweenNodes,
-                 kStatus, kRing, kRepair, kUpkeep, kCache, kBackup, kJobs, kInspect, kConsole, kCatalog, kRepositories,
-                 kPermissions, kTeams, kPreheat);
+  static const auto table = all_routes();
   return table;
 }
 

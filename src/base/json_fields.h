@@ -11,6 +11,12 @@ namespace kraken::json_fields {
 
 using Json = nlohmann::ordered_json;
 
+/// Takes linear time, which Json::parse does not for an object with many keys. kProtocol if the text is not JSON, or
+/// so deeply nested that a copy or dump would overflow the stack.
+Result<Json> parse_document(std::string_view text);
+/// The last member with that key, or null. REQUIRES: an object.
+const Json* find_member(const Json& object, std::string_view key);
+
 template <class T>
 concept Plain = std::is_scalar_v<T> || std::is_same_v<T, std::string> || std::is_same_v<T, Json>;
 /// A map, or a vector of pairs where the order matters.
@@ -25,6 +31,8 @@ Json encode(const T& value) {
     return Json::parse(value.text);
   } else if constexpr (std::is_same_v<T, WallTime>) {
     return to_rfc3339(value);
+  } else if constexpr (requires { T::kIsLenient; }) {
+    return json_fields::encode(value.value);
   } else if constexpr (requires { value.wire(); }) {
     return json_fields::encode(value.wire());
   } else if constexpr (requires { value.str(); }) {
@@ -33,7 +41,9 @@ Json encode(const T& value) {
     return value ? json_fields::encode(*value) : Json();
   } else if constexpr (Keyed<T>) {
     Json object = Json::object();
-    for (const auto& [key, item] : value) object[key] = json_fields::encode(item);
+    auto& members = object.get_ref<Json::object_t&>();
+    members.reserve(value.size());
+    for (const auto& [key, item] : value) members.emplace_back(key, json_fields::encode(item));
     return object;
   } else if constexpr (requires { value.begin(); }) {
     Json list = Json::array();
@@ -68,6 +78,12 @@ void decode(const Json& json, T& value) {
     const auto time = from_rfc3339(json.get<std::string>());
     if (!time) throw std::invalid_argument("expected a time");
     value = *time;
+  } else if constexpr (requires { T::kIsLenient; }) {
+    try {
+      json_fields::decode(json, value.value);
+    } catch (const std::exception&) {
+      value = T();
+    }
   } else if constexpr (requires { value.wire(); }) {
     decltype(value.wire()) wire{};
     json_fields::decode(json, wire);
@@ -98,28 +114,16 @@ void decode(const Json& json, T& value) {
     const char* current = "";
     try {
       value.fields([&](const char* key, auto& member, Presence presence = Presence::kSparse) {
-        const auto found = json.find(current = key);
-        if (found == json.end() && presence == Presence::kRequired) throw std::invalid_argument("missing");
+        const Json* const found = find_member(json, current = key);
+        if (found == nullptr && presence == Presence::kRequired) throw std::invalid_argument("missing");
         const bool is_nullable =
             presence == Presence::kNullable || (presence != Presence::kSparse && requires { member.has_value(); });
-        if (found != json.end() && !(is_nullable && found->is_null())) json_fields::decode(*found, member);
+        if (found != nullptr && !(is_nullable && found->is_null())) json_fields::decode(*found, member);
       });
     } catch (const std::exception& error) {
       throw std::invalid_argument(std::string(current) + ": " + error.what());
     }
   }
-}
-
-/// Deep nesting would overflow the stack of a copy or dump.
-inline bool is_too_deep(std::string_view text) {
-  constexpr int kDepthMax = 32;
-  int depth = 0;
-  bool is_quoted = false;
-  for (std::size_t i = 0; i < text.size() && depth <= kDepthMax; i += text[i] == '\\' ? 2U : 1U) {
-    if (text[i] == '"') is_quoted = !is_quoted;
-    if (!is_quoted) depth += (text[i] == '[' || text[i] == '{') - (text[i] == ']' || text[i] == '}');
-  }
-  return depth > kDepthMax;
 }
 
 }  // namespace kraken::json_fields
@@ -131,9 +135,9 @@ std::string kraken::message_text(const T& message, int indent) {
 
 template <class T>
 kraken::Result<T> kraken::parse_message(std::string_view text) try {
-  if (json_fields::is_too_deep(text)) return fail(Code::kProtocol, "the JSON is nested too deeply");
-  const auto json = json_fields::Json::parse(text, nullptr, false);
-  if (!json.is_object()) return fail(Code::kProtocol, "expected a JSON object");
+  KR_TRY(const json_fields::Json json, json_fields::parse_document(text));
+  constexpr bool kMayBeArray = requires(const T& other) { other.wire(); };
+  if (!kMayBeArray && !json.is_object()) return fail(Code::kProtocol, "expected a JSON object");
   T message;
   json_fields::decode(json, message);
   return message;

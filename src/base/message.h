@@ -31,6 +31,13 @@ struct RawJson {
   std::string text{};
 };
 
+/// For JSON that others wrote: a value that does not have this type stays the default, and the message stays valid.
+template <class T>
+struct Lenient {
+  static constexpr bool kIsLenient = true;
+  T value{};
+};
+
 template <class T>
 std::string message_text(const T& message, int indent = -1);
 /// kProtocol names the key that is missing or has the wrong type.

@@ -8,9 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include <nlohmann/json_fwd.hpp>
-
-#include "src/base/error.h"
+#include "src/base/message.h"
 
 namespace kraken {
 
@@ -23,9 +21,10 @@ class Bytes20 {
   explicit Bytes20(const Raw& raw) : raw_(raw) {}
   static Result<Bytes20> parse(std::string_view hex40);
   static Result<Bytes20> from_raw(std::string_view raw20);
-  static Result<Bytes20> from_json(const nlohmann::json& array);
-  nlohmann::json json() const;
+  static Result<Bytes20> from_wire(const Raw& raw) { return Bytes20(raw); }
+  Raw wire() const { return raw_; }
   std::string hex() const;
+  std::string str() const { return hex(); }
   std::string_view raw() const { return {reinterpret_cast<const char*>(raw_.data()), raw_.size()}; }
   friend auto operator<=>(const Bytes20&, const Bytes20&) = default;
 
@@ -48,8 +47,7 @@ struct PeerInfo {
   bool complete = false;
 
   /// Keys in stock's order.
-  nlohmann::ordered_json json() const;
-  static Result<PeerInfo> from_json(const nlohmann::json& object);
+  void fields(this auto& s, auto each) { KR_REQUIRED(peer_id, ip, port) KR_ADDED(origin, complete) }
   friend bool operator==(const PeerInfo&, const PeerInfo&) = default;
 };
 

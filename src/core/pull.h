@@ -13,7 +13,7 @@
 namespace kraken {
 
 /// On the HEAD of a manifest by an agent or another cache: one of its clients is pulling it.
-inline constexpr std::string_view kPullHeader = "Kraken-Pull";
+inline constexpr const char* kPullHeader = "Kraken-Pull";
 
 struct Pull {
   Repository repository;

@@ -3,8 +3,8 @@
 // reports every failure as an outage, while a hub's clients wait longer and need to know the cause. Threads: any loop.
 
 #include "http/range.h"
-#include "src/core/digest.h"
-#include "src/core/names.h"
+#include "src/api/messages/imports.h"
+#include "src/api/route.h"
 #include "src/net/task.h"
 #include "src/registry/content/permit.h"
 
@@ -14,19 +14,10 @@ class Router;
 
 namespace kraken::hub {
 
-enum class ImportState : std::uint8_t { kReady, kRunning, kNoRepository, kNoRevision, kGated };
-
 struct ImportRequest {
   QualifiedTag name;
   std::string spelling;          // the repository in the client's letter case, which some mirrors require
   bool takes_reference = false;  // otherwise exactly that tag is imported
-};
-
-struct Import {
-  ImportState state = ImportState::kReady;
-  /// What to read: the tag, that of a listing, `latest` for `main`, or the digest that a commit abbreviates. Empty
-  /// means the tag.
-  std::string reference = {};
 };
 
 struct Excerpt {
@@ -48,11 +39,8 @@ class Imports {
 
 /// Serves them to agents and other nodes. `imports` outlives the server.
 void add_imports_routes(http::Router& router, Imports& imports);
-std::string poll_target(const ImportRequest& request);
-/// kUnsupported: the server lacks the route, as Uber Kraken's build-index does.
-Result<Import> parse_poll(int status, std::string_view body);
-std::string description_target(const QualifiedTag& name);
-std::string excerpt_target(const Repository& repository, const Digest& digest, http::Range range);
-Result<Excerpt> parse_excerpt(int status, std::string body, http::Range range);
+api::Call<Import> poll_call(ImportRequest request);
+/// Takes the outcome of that call. kUnsupported: the server lacks the route, as Uber Kraken's build-index does.
+Result<Import> polled(Result<Import> outcome);
 
 }  // namespace kraken::hub

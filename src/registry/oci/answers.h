@@ -38,21 +38,9 @@ http::Headers base_headers();
 
 net::Task<> send(http::Exchange& exchange, http::Answer answer);
 
-/// What a reader of tags wants while no quorum answers: the header's values are those of `agent.tags` and `node.tags`.
-inline constexpr std::string_view kTagsHeader = "Kraken-Tags";
+/// The values of api::kTagsHeader.
 inline constexpr std::string_view kTagsStrict = "strict";
 inline constexpr std::string_view kTagsWithoutQuorum = "stale_without_quorum";
-
-/// Asks a build-index to enclose the manifest, after the tag's digest and a newline. The value is the digest of the one that the asker
-/// has, or "none". The answer may be the digest alone all the same.
-inline constexpr std::string_view kKnownManifestHeader = "Kraken-Known-Manifest";
-inline constexpr std::size_t kEnclosedBytesMax = 32u << 10;
-
-/// Tells agents of a tag whose manifest was pushed by a SHA-512.
-inline constexpr std::string_view kPushedAsHeader = "Kraken-Pushed-As";
-
-/// With a build-index's answer about a tag: its TagTraits, if it has any.
-inline constexpr std::string_view kTagTraitsHeader = "Kraken-Tag-Traits";
 
 /// What a client prints of an answer that is good (RFC 7234 §5.5.7).
 std::string warning_of(std::string_view text);
