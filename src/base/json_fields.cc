@@ -34,7 +34,7 @@ class DocumentBuilder final : public Json::json_sax_t {
   }
 
  private:
-  static constexpr std::size_t kDepthMax = 32;
+  static constexpr std::size_t kDepthMax = 72;  // a manifest may have 64 levels, and a list of referrers adds some
 
   /// The vector would copy the values, since its keys are constant.
   static void grow(Json::object_t& members) {

@@ -2,11 +2,18 @@
 
 #include <algorithm>
 
-#include <nlohmann/json.hpp>
-
 #include "src/base/assert.h"
+#include "src/base/json_fields.h"
 
 namespace kraken {
+namespace {
+
+struct MetaInfoJson {
+  InfoJson info{};
+  void fields(this auto& s, auto each) { each("Info", s.info, Presence::kRequired); }
+};
+
+}  // namespace
 
 std::uint64_t MetaInfo::piece_bytes(std::uint32_t piece) const {
   KR_ASSERT(piece < piece_count());
@@ -36,33 +43,16 @@ std::string MetaInfo::json() const {
   return text;
 }
 
-Result<MetaInfo> MetaInfo::parse(std::string_view json) { return from_json(nlohmann::json::parse(json, nullptr, false)); }
+Result<MetaInfo> MetaInfo::parse(std::string_view json) {
+  auto document = parse_message<MetaInfoJson>(json);
+  if (!document) return fail(Code::kInvalidArgument, "metainfo: {}", document.error().detail);
+  return of(std::move(document->info));
+}
 
-Result<MetaInfo> MetaInfo::from_json(const nlohmann::json& document) {
-  const auto bad = [](std::string_view why) { return fail(Code::kInvalidArgument, "metainfo: {}", why); };
-  if (!document.is_object() || !document.contains("Info") || !document["Info"].is_object()) return bad("\"Info\" is missing or not an object");
-  const nlohmann::json& info = document["Info"];
-  const auto number = [&](const char* key, std::uint64_t& out) {
-    const auto found = info.find(key);
-    if (found == info.end() || !found->is_number_unsigned()) return false;
-    out = found->get<std::uint64_t>();
-    return true;
-  };
-  MetaInfo made;
-  if (!number("PieceLength", made.piece_length)) return bad("PieceLength is not a number");
-  if (!number("Length", made.length)) return bad("Length is not a number");
-  const auto name = info.find("Name");
-  if (name == info.end() || !name->is_string()) return bad("Name is not a string");
-  KR_TRY(made.digest, Digest::from_hex(name->get_ref<const std::string&>()));
-  const auto sums = info.find("PieceSums");
-  if (sums != info.end() && !sums->is_null()) {
-    if (!sums->is_array() || sums->size() > kPiecesMax) return bad("PieceSums is not an array or is too long");
-    made.piece_sums.reserve(sums->size());
-    for (const nlohmann::json& sum : *sums) {
-      if (!sum.is_number_unsigned() || sum.get<std::uint64_t>() > 0xffffffffU) return bad("a piece checksum is not a 32-bit number");
-      made.piece_sums.push_back(sum.get<std::uint32_t>());
-    }
-  }
+Result<MetaInfo> MetaInfo::of(InfoJson info) {
+  if (info.piece_sums.size() > kPiecesMax) return fail(Code::kInvalidArgument, "metainfo: PieceSums is too long");
+  KR_TRY(const Digest name, Digest::from_hex(info.name));
+  MetaInfo made{name, info.length, info.piece_length, std::move(info.piece_sums)};
   KR_CHECK(made.check());
   return made;
 }

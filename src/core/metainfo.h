@@ -16,6 +16,19 @@ namespace kraken {
 /// A blob of more pieces is refused with 413: its record must fit a log entry (issue 3, point 5).
 inline constexpr std::uint64_t kPiecesMax = 131072;
 
+/// What Uber Kraken's metainfo has under "Info".
+struct InfoJson {
+  std::string name{};  // the digest in hexadecimal
+  std::uint64_t length = 0, piece_length = 0;
+  std::vector<std::uint32_t> piece_sums{};
+  void fields(this auto& s, auto each) {
+    each("PieceLength", s.piece_length, Presence::kRequired);
+    each("PieceSums", s.piece_sums, Presence::kNullable);
+    each("Name", s.name, Presence::kRequired);
+    each("Length", s.length, Presence::kRequired);
+  }
+};
+
 struct MetaInfo {
   Digest digest;                           // stock's Name, as hex
   std::uint64_t length = 0;                // bytes
@@ -34,7 +47,7 @@ struct MetaInfo {
   std::string json() const;
   /// Unknown keys are ignored; counts and lengths must agree, at most kPiecesMax pieces.
   static Result<MetaInfo> parse(std::string_view json);
-  static Result<MetaInfo> from_json(const nlohmann::json& document);
+  static Result<MetaInfo> of(InfoJson info);
   /// kInvalidArgument where piece_length is 0 or the count of sums is wrong, kTooLarge beyond kPiecesMax.
   Result<> check() const;
 

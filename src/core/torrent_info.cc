@@ -1,23 +1,41 @@
 #include "src/core/torrent_info.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 #include "src/base/codec.h"
+#include "src/base/json_fields.h"
 #include "src/core/base64.h"
 
 namespace kraken {
 namespace {
 
-Result<TorrentInfo> parse_growing(nlohmann::json& fields) {
-  if (!fields.is_object() || !fields["Name"].is_string() || !fields["Swarm"].is_string() ||
-      !fields["Source"].is_string() || !fields["Length"].is_number_unsigned() ||
-      !fields["PieceLength"].is_number_unsigned())
-    return fail(Code::kInvalidArgument, "metainfo: \"Growing\" is incomplete");
-  KR_TRY(const Digest digest, Digest::from_hex(fields["Name"].get<std::string>()));
-  KR_TRY(const Digest swarm, Digest::from_hex(fields["Swarm"].get<std::string>()));
-  return TorrentInfo::growing(digest, fields["Length"].get<std::uint64_t>(), fields["PieceLength"].get<std::uint64_t>(),
-                              {swarm, fields["Source"].get<std::string>()});
+struct GrowingJson {
+  InfoJson info{};
+  std::string swarm{}, source{};
+  void fields(this auto& s, auto each) {
+    s.info.fields(each);
+    each("Swarm", s.swarm, Presence::kRequired);
+    each("Source", s.source, Presence::kRequired);
+  }
+};
+
+struct TorrentJson {
+  std::optional<GrowingJson> growing{};
+  InfoJson info{};
+  std::optional<std::uint64_t> first{};
+  std::optional<std::string> hashes{};  // in base64
+  void fields(this auto& s, auto each) {
+    each("Growing", s.growing);
+    if (!s.growing) each("Info", s.info, Presence::kRequired);
+    each("First", s.first, Presence::kNullable);
+    each("Hashes", s.hashes, Presence::kNullable);
+  }
+};
+
+Result<TorrentInfo> parse_growing(const GrowingJson& growing) {
+  KR_TRY(const Digest digest, Digest::from_hex(growing.info.name));
+  KR_TRY(const Digest swarm, Digest::from_hex(growing.swarm));
+  return TorrentInfo::growing(digest, growing.info.length, growing.info.piece_length, {swarm, growing.source});
 }
 
 }  // namespace
@@ -58,16 +76,17 @@ Result<TorrentInfo> TorrentInfo::growing(Digest digest, std::uint64_t length, st
 }
 
 Result<TorrentInfo> TorrentInfo::parse(std::string_view json) {
-  auto document = nlohmann::json::parse(json, nullptr, false);
+  auto document = parse_message<TorrentJson>(json);
+  if (!document) return fail(Code::kInvalidArgument, "metainfo: {}", document.error().detail);
   TorrentInfo info;
-  if (document.contains("Growing")) {
-    KR_TRY(info, parse_growing(document["Growing"]));
+  if (document->growing) {
+    KR_TRY(info, parse_growing(*document->growing));
   } else {
-    KR_TRY(info.metainfo, MetaInfo::from_json(document));
+    KR_TRY(info.metainfo, MetaInfo::of(std::move(document->info)));
   }
-  if (!document["Hashes"].is_string() || !document["First"].is_number_unsigned()) return info;
-  const auto bytes = from_base64(document["Hashes"].get_ref<const std::string&>());
-  const auto first = document["First"].get<std::uint64_t>();
+  if (!document->hashes || !document->first) return info;
+  const auto bytes = from_base64(*document->hashes);
+  const std::uint64_t first = *document->first;
   const std::uint64_t pieces = info.metainfo.piece_count();
   if (!bytes || bytes->size() % sizeof(PieceHash) != 0 || first > pieces ||
       bytes->size() / sizeof(PieceHash) > pieces - first)
@@ -82,7 +101,7 @@ std::string TorrentInfo::json() const {
       !growth ? metainfo.json()
               : fmt::format(R"({{"Growing":{{"PieceLength":{},"Name":"{}","Length":{},"Swarm":"{}","Source":{}}}}})",
                             metainfo.piece_length, metainfo.digest.hex(), metainfo.length, growth->swarm.hex(),
-                            nlohmann::json(growth->source).dump());
+                            json_fields::Json(growth->source).dump());
   if (!hashes.empty())
     text.insert(text.size() - 1, fmt::format(R"(,"First":{},"Hashes":"{}")", first, base64(encode_hashes(hashes))));
   return text;

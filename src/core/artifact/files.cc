@@ -8,10 +8,8 @@
 #include <set>
 
 #include "src/base/printable.h"
-#include "src/core/json_shape.h"
-#include "src/core/json_text.h"
 #include "src/core/manifest.h"
-#include "src/core/manifest_json.h"
+#include "src/core/manifest_labels.h"
 
 namespace kraken::artifact {
 namespace {
@@ -127,33 +125,28 @@ Result<Packed> pack(Files content, std::string_view model) {
 Result<Files> parse(std::string_view manifest) {
   KR_TRY(const Manifest parsed, Manifest::parse(manifest, ""));
   if (parsed.is_index) return fail(Code::kUnsupported, "the manifest is an image index, which has no files");
-  if (json_shape(manifest).values > kManifestValuesMax) return fail(Code::kTooLarge, "the manifest is too large");
+  KR_TRY(const auto labels, ManifestLabels::read(manifest));
   // A push proves only that the repository has these blobs. A foreign layer may name any digest.
   std::set<Digest> stored;
   for (const Descriptor& reference : parsed.references)
     if (!reference.sha512) stored.insert(reference.digest);
 
-  json document = json::parse(manifest, nullptr, false);
-  if (!document.is_object()) return fail(Code::kInvalidArgument, "the manifest is not valid JSON");
-  Files content{.revision = text_at(document["annotations"], kRevision),
-                .hub_id = text_at(document["annotations"], kHubId),
-                .hub_part = text_at(document["annotations"], kHubPart)};
-  for (json& layer : document["layers"]) {
-    if (!layer.is_object()) continue;
-    const json& annotations = layer["annotations"];
-    std::string path = text_at(annotations, kTitle);
-    if (path.empty()) path = text_at(annotations, kModelPath);
+  const Annotations& about = labels.annotations.value;
+  Files content{.revision = about.at(kRevision), .hub_id = about.at(kHubId), .hub_part = about.at(kHubPart)};
+  for (const auto& [layer] : labels.layers.value) {
+    const Annotations& annotations = layer.annotations.value;
+    std::string path = annotations.at(kTitle);
+    if (path.empty()) path = annotations.at(kModelPath);
     if (path.empty()) continue;
     if (path.starts_with("./")) path.erase(0, 2);
-    const std::string type = text_at(layer, "mediaType");
-    if (text_at(annotations, kOrasArchive) == "true" || (type.contains(".cncf.model.") && !type.ends_with(".raw")))
+    const std::string& type = layer.media_type.value;
+    if (annotations.at(kOrasArchive) == "true" || (type.contains(".cncf.model.") && !type.ends_with(".raw")))
       return fail(Code::kUnsupported, "\"{}\" is stored as an archive; pull it with the tool that pushed it",
                   printable(path));
-    const auto digest = Digest::parse(text_at(layer, "digest"));
-    if (!digest || !stored.contains(*digest) || !layer["size"].is_number_unsigned())
+    const auto digest = Digest::parse(layer.digest.value);
+    if (!digest || !stored.contains(*digest) || !layer.size.value)
       return fail(Code::kUnsupported, "\"{}\" is not stored in the registry under a SHA-256 digest", printable(path));
-    content.files.push_back(
-        {std::move(path), *digest, layer["size"].get<std::uint64_t>(), text_at(annotations, kExecutable) == "true"});
+    content.files.push_back({std::move(path), *digest, *layer.size.value, annotations.at(kExecutable) == "true"});
   }
   if (content.files.empty())
     return fail(Code::kUnsupported, "no layer of the manifest has a file name; it may be a container image");

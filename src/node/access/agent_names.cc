@@ -1,19 +1,24 @@
 #include "src/node/access/agent_names.h"
 
 #include <map>
-#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "config/values.h"
+#include "src/base/json_fields.h"
 
 namespace kraken::access {
 namespace {
 
 using metadata::kAgentNames, metadata::Setting;
-using nlohmann::json;
 using std::chrono::seconds;
 
 constexpr Duration kClockSkewMax = std::chrono::days(1);
+
+struct NameHolderRow {
+  std::string key{};
+  std::int64_t until = 0;  // Unix time
+  void fields(this auto& s, auto each) { KR_REQUIRED(key, until) }
+};
 
 bool has_passed(const std::string& unix_time, WallTime now) {
   const auto limit = std::max<std::time_t>(std::chrono::system_clock::to_time_t(now - kClockSkewMax), 0);
@@ -23,18 +28,13 @@ bool has_passed(const std::string& unix_time, WallTime now) {
 }  // namespace
 
 std::string to_setting(const NameHolder& holder) {
-  return json{{"key", holder.key},
-              {"until", std::chrono::duration_cast<seconds>(holder.until.time_since_epoch()).count()}}
-      .dump();
+  return message_text(NameHolderRow{holder.key, std::chrono::system_clock::to_time_t(holder.until)});
 }
 
 Result<NameHolder> from_setting(std::string_view text, std::type_identity<NameHolder> /*type*/) {
-  const json value = json::parse(text, nullptr, false);
-  const auto key = value.find("key");
-  const auto until = value.find("until");
-  if (key == value.end() || !key->is_string() || until == value.end() || !until->is_number_integer())
-    return fail(Code::kCorrupt, "the record of an agent's name is invalid");
-  return NameHolder{.key = key->get<std::string>(), .until = WallTime(seconds(until->get<std::int64_t>()))};
+  const auto row = parse_message<NameHolderRow>(text);
+  if (!row) return fail(Code::kCorrupt, "the record of an agent's name is invalid");
+  return NameHolder{.key = row->key, .until = WallTime(seconds(row->until))};
 }
 
 net::Task<AgentNames::Seen> AgentNames::look(std::string name, WallTime now) {

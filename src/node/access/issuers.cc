@@ -6,6 +6,7 @@
 #include "config/issuers.h"
 #include "http/url.h"
 #include "src/base/file.h"
+#include "src/base/json_fields.h"
 #include "src/base/log.h"
 #include "src/base/secret.h"
 #include "src/core/base64.h"
@@ -56,6 +57,11 @@ std::optional<Parts> parts_of(std::string_view token) {
   if (!parts.header.is_object() || !parts.claims.is_object()) return std::nullopt;
   return parts;
 }
+
+struct OpenIdConfiguration {
+  std::string issuer{}, jwks_uri{};
+  void fields(this auto& s, auto each) { KR_NULLABLE(issuer, jwks_uri) }
+};
 
 bool is_for(const json& claims, const std::string& audience) {
   const auto found = claims.find("aud");
@@ -267,10 +273,10 @@ net::Task<std::string> Issuers::load_key_set(config::Issuer issuer) {
   if (!issuer.jwks.empty()) co_return co_await download(issuer, issuer.jwks);
 
   KR_CO_TRY(const std::string text, co_await download(issuer, issuer.discovery));
-  const json discovered = json::parse(text, nullptr, false);
-  if (!discovered.is_object() || text_at(discovered, "issuer") != issuer.issuer)
+  const auto discovered = parse_message<OpenIdConfiguration>(text);
+  if (!discovered || discovered->issuer != issuer.issuer)
     co_return fail(Code::kProtocol, "the response is not the OpenID configuration of {}", issuer.issuer);
-  const std::string url = text_at(discovered, "jwks_uri");
+  const std::string& url = discovered->jwks_uri;
   if (!config::is_secure_url(url) || (issuer.discovery.starts_with("https:") && !url.starts_with("https:")))
     co_return fail(Code::kProtocol, "jwks_uri \"{:.200}\" is not an https:// URL", url);
   co_return co_await download(issuer, url);

@@ -1,40 +1,41 @@
 #include "src/node/access/join_tokens.h"
 
-#include <nlohmann/json.hpp>
 #include <utility>
 
+#include "src/base/json_fields.h"
 #include "src/core/digest.h"
 #include "src/core/join_token.h"
 
 namespace kraken::access {
 
 using metadata::kJoinTokens, metadata::Setting;
-using nlohmann::json;
-using std::chrono::seconds;
+
+namespace {
+
+struct JoinTokenRow {
+  bool replaces = false;
+  std::string secret{};    // its hash
+  std::int64_t until = 0;  // Unix time
+  std::uint32_t uses = 0;
+  void fields(this auto& s, auto each) { KR_REQUIRED(replaces, secret, until, uses) }
+};
+
+}  // namespace
 
 std::string to_setting(const KnownToken& token) {
-  return json{{"secret", token.hash},
-              {"uses", token.uses},
-              {"until", std::chrono::duration_cast<seconds>(token.until.time_since_epoch()).count()},
-              {"replaces", token.replaces}}
-      .dump();
+  return message_text(
+      JoinTokenRow{token.replaces, token.hash, std::chrono::system_clock::to_time_t(token.until), token.uses});
 }
 
-/// Without its id. A row of a later release may have more, or something else.
+/// The result has no id. A row of a later release may have more, or something else.
 Result<KnownToken> from_setting(std::string_view text, std::type_identity<KnownToken> /*type*/) {
-  const json value = json::parse(text, nullptr, false);
-  const auto hash = value.find("secret");
-  const auto uses = value.find("uses");
-  const auto until = value.find("until");
-  const auto replaces = value.find("replaces");
-  if (hash == value.end() || !hash->is_string() || uses == value.end() || !uses->is_number_unsigned() ||
-      until == value.end() || !until->is_number_integer() || replaces == value.end() || !replaces->is_boolean())
-    return fail(Code::kCorrupt, "the record of a join token is invalid");
+  const auto row = parse_message<JoinTokenRow>(text);
+  if (!row) return fail(Code::kCorrupt, "the record of a join token is invalid");
   return KnownToken{.id = {},
-                    .hash = hash->get<std::string>(),
-                    .uses = uses->get<std::uint32_t>(),
-                    .until = WallTime(seconds(until->get<std::int64_t>())),
-                    .replaces = replaces->get<bool>()};
+                    .hash = row->secret,
+                    .uses = row->uses,
+                    .until = WallTime(std::chrono::seconds(row->until)),
+                    .replaces = row->replaces};
 }
 
 std::string why_not(const KnownToken& token, WallTime now) {

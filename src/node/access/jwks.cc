@@ -1,30 +1,37 @@
 #include "src/node/access/jwks.h"
 
-#include <algorithm>
-#include <nlohmann/json.hpp>
+#include <map>
 
+#include "src/base/json_fields.h"
 #include "src/core/base64.h"
 #include "src/core/digest.h"
-#include "src/core/json_text.h"
 
 namespace kraken::access {
 namespace {
 
-using nlohmann::json;
-
 constexpr std::size_t kKeysMax = 64;
 
-std::string bytes_at(const json& object, const char* name) {
-  return from_base64url(text_at(object, name)).value_or("");
-}
+/// A key of RFC 7517.
+struct WebKey {
+  std::string kty{}, use{}, alg{}, kid{};
+  std::string n{}, e{};         // of RSA
+  std::string crv{}, x{}, y{};  // of an elliptic curve
+  void fields(this auto& s, auto each) { KR_NULLABLE(kty, use, alg, kid, n, e, crv, x, y) }
+};
 
-/// The members that a key must have, in the order of their names.
-std::string thumbprint(const json& key) {
-  const bool is_rsa = text_at(key, "kty") == "RSA";
-  json members = json::object();  // sorted by name
-  for (const char* name : is_rsa ? std::vector{"e", "kty", "n"} : std::vector{"crv", "kty", "x", "y"})
-    members[name] = text_at(key, name);
-  return base64url(Digest::of(members.dump()).raw());
+struct WebKeySet {
+  std::vector<Lenient<WebKey>> keys{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(keys) }
+};
+
+std::string bytes_of(const std::string& text) { return from_base64url(text).value_or(""); }
+
+/// Hashes the members that a key must have, in the order of their names (RFC 7638).
+std::string thumbprint(const WebKey& key) {
+  using Members = std::map<std::string, std::string>;
+  const Members members = key.kty == "RSA" ? Members{{"e", key.e}, {"kty", key.kty}, {"n", key.n}}
+                                           : Members{{"crv", key.crv}, {"kty", key.kty}, {"x", key.x}, {"y", key.y}};
+  return base64url(Digest::of(json_fields::encode(members).dump()).raw());
 }
 
 /// The first 240 bits of the hash as twelve groups of four letters (libtrust).
@@ -45,30 +52,24 @@ std::string fingerprint(const net::PublicKey& key) {
   return out;
 }
 
-Result<net::PublicKey> key_of(const json& key) {
-  const std::string type = text_at(key, "kty");
-  if (type == "RSA") return net::PublicKey::rsa(bytes_at(key, "n"), bytes_at(key, "e"));
-  if (type == "EC" && text_at(key, "crv") == "P-256")
-    return net::PublicKey::p256(bytes_at(key, "x"), bytes_at(key, "y"));
-  return fail(Code::kUnsupported, "unsupported key type \"{:.32}\"", type);
+Result<net::PublicKey> key_of(const WebKey& key) {
+  if (key.kty == "RSA") return net::PublicKey::rsa(bytes_of(key.n), bytes_of(key.e));
+  if (key.kty == "EC" && key.crv == "P-256") return net::PublicKey::p256(bytes_of(key.x), bytes_of(key.y));
+  return fail(Code::kUnsupported, "unsupported key type \"{:.32}\"", key.kty);
 }
 
 }  // namespace
 
 Result<std::vector<IssuerKey>> read_jwks(std::string_view text) {
-  const json set = json::parse(text, nullptr, false);
-  const auto keys = set.is_object() ? set.find("keys") : set.end();
-  if (!set.is_object() || keys == set.end() || !keys->is_array())
-    return fail(Code::kInvalidArgument, "invalid JWKS: expected a JSON object with a `keys` array");
+  const auto set = parse_message<WebKeySet>(text);
+  if (!set) return fail(Code::kInvalidArgument, "invalid JWKS: expected a JSON object with a `keys` array");
   std::vector<IssuerKey> out;
-  for (const json& one : *keys) {
-    if (!one.is_object() || out.size() == kKeysMax) continue;
-    if (const std::string use = text_at(one, "use"); !use.empty() && use != "sig") continue;
+  for (const auto& [one] : set->keys) {
+    if (out.size() == kKeysMax || (!one.use.empty() && one.use != "sig")) continue;
     auto key = key_of(one);
-    const std::string algorithm = text_at(one, "alg");
-    if (!key || (!algorithm.empty() && algorithm != key->algorithm())) continue;
+    if (!key || (!one.alg.empty() && one.alg != key->algorithm())) continue;
     IssuerKey found{.names = {thumbprint(one), fingerprint(*key)}, .key = *std::move(key)};
-    if (std::string name = text_at(one, "kid"); !name.empty()) found.names.push_back(std::move(name));
+    if (!one.kid.empty()) found.names.push_back(one.kid);
     out.push_back(std::move(found));
   }
   if (out.empty()) return fail(Code::kInvalidArgument, "the JWKS has no RS256 or ES256 key");

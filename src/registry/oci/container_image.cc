@@ -2,10 +2,9 @@
 
 #include <algorithm>
 #include <deque>
-#include <nlohmann/json.hpp>
 
 #include "src/core/json_shape.h"
-#include "src/core/json_text.h"
+#include "src/core/manifest_labels.h"
 
 namespace kraken::registry {
 namespace {
@@ -40,9 +39,9 @@ net::Task<> check_platform(Interfaces source, content::Permit permit, Descriptor
   KR_CO_TRY(const std::string text, co_await source.store->read(std::move(permit), digest, kImageConfigBytesMax));
   if (json_shape(text).values > kImageConfigValuesMax)
     co_return fail(Code::kTooLarge, "the image's configuration is too large");
-  const auto document = nlohmann::json::parse(text, nullptr, false);
-  if (!document.is_object()) co_return fail(Code::kInvalidArgument, "the image's configuration is not a JSON object");
-  const std::string own = text_at(document, "os") + "/" + text_at(document, "architecture");
+  const auto image = parse_message<PlatformLabels>(text);
+  if (!image) co_return fail(Code::kInvalidArgument, "the image's configuration is not a JSON object");
+  const std::string own = image->os.value + "/" + image->architecture.value;
   if (own == platform || own.starts_with('/') || own.ends_with('/')) co_return Result<>();
   co_return fail(Code::kInvalidArgument, "the image is for {:.40}, and this host runs {}", own, platform);
 }

@@ -5,33 +5,27 @@
 #include <algorithm>
 #include <set>
 
-#include "src/core/json_shape.h"
-#include "src/core/json_text.h"
-#include "src/core/manifest_json.h"
+#include "src/core/manifest_labels.h"
 
 namespace kraken::registry {
 namespace {
 
 /// The digests that an index lists for the platform or for none. REQUIRES: Manifest::parse accepts it.
 Result<std::set<std::string>> entries_for(const std::string& index, const std::string& platform) {
-  if (json_shape(index).values > kManifestValuesMax) return fail(Code::kTooLarge, "the index is too large");
-  auto document = nlohmann::json::parse(index, nullptr, false);
+  KR_TRY(const auto labels, ManifestLabels::read(index, "index"));
   std::set<std::string> digests;
-  for (const auto& entry : document["manifests"]) {
-    const auto own = entry.find("platform");
-    if (own == entry.end() || !own->is_object() ||
-        fmt::format("{}/{}/{}/", text_at(*own, "os"), text_at(*own, "architecture"), text_at(*own, "variant"))
-            .starts_with(platform + "/"))
-      digests.insert(text_at(entry, "digest"));
+  for (const auto& [entry] : labels.manifests.value) {
+    const auto& own = entry.platform.value;
+    if (!own || fmt::format("{}/{}/{}/", own->os.value, own->architecture.value, own->variant.value)
+                    .starts_with(platform + "/"))
+      digests.insert(entry.digest.value);
   }
   return digests;
 }
 
-bool is_included(const nlohmann::json& layer, const std::vector<std::string>& patterns) {
-  const auto annotations = layer.find("annotations");
-  if (annotations == layer.end() || !annotations->is_object()) return false;
-  std::string path = text_at(*annotations, "org.cncf.model.filepath");
-  if (path.empty()) path = text_at(*annotations, "org.opencontainers.image.title");
+bool is_included(const Annotations& annotations, const std::vector<std::string>& patterns) {
+  std::string path = annotations.at("org.cncf.model.filepath");
+  if (path.empty()) path = annotations.at("org.opencontainers.image.title");
   return !path.empty() && std::ranges::any_of(patterns, [&](const std::string& pattern) {
     return ::fnmatch(pattern.c_str(), path.c_str(), 0) == 0;
   });
@@ -39,12 +33,11 @@ bool is_included(const nlohmann::json& layer, const std::vector<std::string>& pa
 
 /// The digests of the included layers and, if there are any, of the configuration. REQUIRES: as entries_for.
 Result<std::set<std::string>> files_for(const std::string& manifest, const std::vector<std::string>& patterns) {
-  if (json_shape(manifest).values > kManifestValuesMax) return fail(Code::kTooLarge, "the manifest is too large");
-  auto document = nlohmann::json::parse(manifest, nullptr, false);
+  KR_TRY(const auto labels, ManifestLabels::read(manifest));
   std::set<std::string> digests;
-  for (const auto& layer : document["layers"])
-    if (is_included(layer, patterns)) digests.insert(text_at(layer, "digest"));
-  if (!digests.empty()) digests.insert(text_at(document["config"], "digest"));
+  for (const auto& [layer] : labels.layers.value)
+    if (is_included(layer.annotations.value, patterns)) digests.insert(layer.digest.value);
+  if (!digests.empty()) digests.insert(labels.config.value.digest.value);
   return digests;
 }
 
