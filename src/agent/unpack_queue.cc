@@ -13,7 +13,6 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::size_t kUnpackWaitingMax = 64;
-constexpr std::size_t kUnpackReportBytesMax = 256 << 10;
 constexpr Duration kWorkerAbsence = 10s;      // of an idle one
 constexpr Duration kBusyWorkerAbsence = 30s;  // it may be waiting for the runtime, or restarting
 constexpr Duration kWorkerTakeover = 6 * unpack::kPollInterval;
@@ -25,17 +24,9 @@ std::string without_middle(const std::string& error) {
   return error.substr(0, kUnpackErrorHeadBytes) + "..." + error.substr(error.size() - kUnpackErrorTailBytes);
 }
 
-net::Task<> hand_out_task(UnpackQueue& queue, http::Exchange& exchange) {
-  const http::RequestHead& head = exchange.request();
-  // Pods in agent.trusted_networks must not report for the host's runtime.
-  if (!config::is_loopback(head.remote_address) || http::is_proxied(head.headers))
-    co_return co_await api::reply_text(exchange, "only a program on the agent's host may unpack", 403);
-  KR_CO_TRY(const std::string body, co_await exchange.read_all(kUnpackReportBytesMax));
-  const auto report = parse_message<unpack::Report>(body);
-  if (!report) co_return co_await api::reply_text(exchange, report.error().detail, 400);
-  const auto task = queue.exchange(*report);
-  if (!task) co_return co_await api::reply_text(exchange, task.error().detail, 409);
-  co_return co_await api::reply_json(exchange, message_text(*task));
+/// Pods in agent.trusted_networks must not report for the host's runtime.
+bool is_from_this_host(const http::RequestHead& head) {
+  return config::is_loopback(head.remote_address) && !http::is_proxied(head.headers);
 }
 
 }  // namespace
@@ -103,7 +94,13 @@ Result<unpack::Task> UnpackQueue::exchange(const unpack::Report& report) {
 }
 
 void add_unpack_route(http::Router& router, UnpackQueue& queue) {
-  api::Binder(router, std::ref(queue))(api::kAgentApi.unpack_work, hand_out_task);
+  const auto& route = api::kAgentApi.unpack_work;
+  // The agent's own error writer follows Uber Kraken, which has 500 for nearly everything.
+  const http::Handler hand_out = api::with_error_codes(api::Binder(router, &queue).bind(route, &UnpackQueue::exchange));
+  router.add(route, [hand_out](http::Exchange& exchange) {
+    if (is_from_this_host(exchange.request())) return hand_out(exchange);
+    return api::reply_text(exchange, "only a program on the agent's host may unpack", 403);
+  });
 }
 
 }  // namespace kraken::agent

@@ -1,7 +1,5 @@
 #include "src/node/mirrors.h"
 
-#include <nlohmann/json.hpp>
-
 #include "config/host.h"
 #include "config/registry_name.h"
 #include "http/router.h"
@@ -101,24 +99,21 @@ std::string Mirrors::stored_name(const std::string& name) const {
   return name;
 }
 
-std::string Mirrors::describe() const {
+api::MirroredRegistries Mirrors::describe() const {
   const std::scoped_lock lock(mutex_);
   std::set<std::string> listed(settings_.names.begin(), settings_.names.end());
   for (const std::string& name : settings_.mirrors) listed.insert(name.substr(name.rfind('/') + 1));
-  return nlohmann::json{{"registries", listed},
-                        {"names", own_names()},
-                        {"upstreams", backends_ == nullptr ? std::set<std::string>() : backends_->upstream_hosts()},
-                        {"rejects_unknown", rejects_unknown()}}
-      .dump();
+  return {.names = own_names(),
+          .registries = std::move(listed),
+          .upstreams = backends_ == nullptr ? std::set<std::string>() : backends_->upstream_hosts(),
+          .rejects_unknown = rejects_unknown()};
 }
 
 void add_registries_route(http::Router& router, const Mirrors& mirrors) {
   const api::Binder serve(router, std::cref(mirrors));
   serve(api::kCatalog.stored_name,
         [](const Mirrors& all, const api::ByName& asked) { return api::StoredName{all.stored_name(asked.name)}; });
-  router.add(api::kBuildIndex.registries, [&mirrors](http::Exchange& exchange) {
-    return exchange.reply(200, {{"Content-Type", "application/json"}}, mirrors.describe());
-  });
+  serve(api::kBuildIndex.registries, &Mirrors::describe);
 }
 
 }  // namespace kraken::node

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "http/rules.h"
+#include "src/api/messages/names.h"
 #include "src/registry/oci/registry.h"
 #include "storage/backend/backends.h"
 
@@ -24,7 +25,7 @@ class Mirrors final : public registry::Mirrors {
   /// Refuses uploads, manifests and tags under the name of an upstream.
   http::Rule push_rule() const;
   /// The JSON of GET /registries (docs/reference/http-api.md).
-  std::string describe() const;
+  api::MirroredRegistries describe() const;
 
  private:
   /// Both require mutex_.

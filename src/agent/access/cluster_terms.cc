@@ -1,26 +1,9 @@
 #include "src/agent/access/cluster_terms.h"
 
-#include <optional>
-
 #include "src/base/file.h"
 #include "src/base/json_fields.h"
 
 namespace kraken::agent {
-namespace {
-
-/// Of the response in src/node/tracker/agents.h.
-struct ToldTerms {
-  struct Peers {
-    std::string access{}, encryption{};
-    void fields(this auto& s, auto each) { KR_SPARSE(access, encryption) }
-  };
-  Peers p2p{};
-  std::optional<bool> open{};
-  std::vector<std::string> names{};
-  void fields(this auto& s, auto each) { KR_SPARSE(p2p, open, names) }
-};
-
-}  // namespace
 
 ClusterTerms::ClusterTerms(std::filesystem::path file, const PeerAccess& access, http::OwnNames& names)
     : file_(std::move(file)), access_(access), names_(names) {
@@ -32,22 +15,21 @@ ClusterTerms::ClusterTerms(std::filesystem::path file, const PeerAccess& access,
   apply();
 }
 
-Result<> ClusterTerms::learn(std::string_view response) {
+Result<> ClusterTerms::learn(const api::HeartbeatReply& reply) {
   using enum p2p::Encryption::Mode;
-  KR_TRY(ToldTerms told, parse_message<ToldTerms>(response));
   // A server that tells only whether it has authentication is open without it, and accepts TLS with it.
-  const bool has_logins = !told.p2p.access.empty();
-  if (told.p2p.encryption.empty()) told.p2p.encryption = p2p::Encryption::name_of(has_logins ? kPreferred : kOff);
-  terms_ = {.open = told.open.value_or(!has_logins),
+  const bool has_logins = !reply.p2p.access.empty();
+  terms_ = {.open = reply.open.value_or(!has_logins),
             .refused = false,
-            .encryption = std::move(told.p2p.encryption),
-            .names = std::move(told.names)};
+            .encryption = reply.p2p.encryption,
+            .names = reply.names};
+  if (terms_.encryption.empty()) terms_.encryption = p2p::Encryption::name_of(has_logins ? kPreferred : kOff);
   return apply_and_store();
 }
 
 Result<> ClusterTerms::note_failure(Code code) {
   // Uber Kraken's trackers have neither heartbeats nor authentication. But a wrong port also responds like this.
-  if (code == Code::kNotFound && access_.is_known() && !access_.has_rights()) return learn("{}");
+  if (code == Code::kNotFound && access_.is_known() && !access_.has_rights()) return learn({});
   if (code != Code::kDenied && code != Code::kInvalidArgument) return {};
   terms_.open = false;
   terms_.refused = true;

@@ -21,7 +21,7 @@ class ClusterTerms {
   ClusterTerms(std::filesystem::path file, const PeerAccess& access, http::OwnNames& names);
 
   /// Takes the response to a heartbeat. Blocks.
-  Result<> learn(std::string_view response);
+  Result<> learn(const api::HeartbeatReply& reply);
   /// Takes the error of a heartbeat. After a refusal, the cluster is not open to this agent. Blocks.
   Result<> note_failure(Code code);
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "config/host.h"
@@ -13,7 +12,6 @@
 #include "src/base/log.h"
 #include "src/base/rng.h"
 #include "src/core/base64.h"
-#include "src/core/json_text.h"
 #include "src/net/deadline.h"
 #include "src/net/file_pool.h"
 #include "src/net/identity.h"
@@ -25,7 +23,6 @@
 namespace kraken::agent {
 
 using namespace std::chrono_literals;
-using nlohmann::json;
 using std::filesystem::path;
 
 namespace {
@@ -102,11 +99,11 @@ net::Task<void> Joining::join_at(net::HostPort node) {
 
   KR_CO_TRY(const net::PemFile own, co_await key());
   KR_CO_TRY(const std::string request, net::ask_for_certificate(own));
-  json body{{"request", request}, {"label", options_.label}, {"addresses", options_.addresses}};
+  api::AgentJoin body{.request = request, .label = options_.label, .addresses = options_.addresses};
   std::string expected;
   if (options_.token) {
-    body["token"] = options_.token->id;
-    body["secret"] = options_.token->secret;
+    body.token = options_.token->id;
+    body.secret = options_.token->secret;
   } else {
     const auto prove = [&]() -> Result<std::pair<std::string, std::string>> {
       const SharedSecret secret(options_.shared_secret);
@@ -114,12 +111,11 @@ net::Task<void> Joining::join_at(net::HostPort node) {
                        secret.proof(SharedSecret::Side::kNode, fingerprint, request));
     };
     KR_CO_TRY(auto proofs, co_await pool_.run(prove));
-    body["proof"] = std::move(proofs.first);
+    body.proof = std::move(proofs.first);
     expected = std::move(proofs.second);
   }
-  KR_CO_TRY(const json answer,
-            co_await access::ask_to_join(pool_, node, api::kCredentials.join, shown.tls, body.dump()));
-  if (!options_.token && !equal_secrets(text_at(answer, "proof"), expected))
+  KR_CO_TRY(const auto answer, co_await access::ask_to_join(pool_, node, api::kCredentials.join({}, body), shown.tls));
+  if (!options_.token && !equal_secrets(answer.proof, expected))
     co_return fail(Code::kDenied, "{} is not trusted: it did not prove that it has the shared secret (AUTH_SECRET)",
                    name);
   co_return co_await take(answer, {shown.certificate});
@@ -146,11 +142,10 @@ net::Task<bool> Joining::is_outdated() {
   KR_CO_TRY(const auto nodes,
             co_await pool_.run([this]() -> Result<std::vector<net::HostPort>> { return options_.nodes(); }));
   for (const net::HostPort& node : nodes) {
-    const auto current = co_await access::ask_to_join(pool_, node, api::kCredentials.authority, tls);
+    const auto current = co_await access::ask_to_join(pool_, node, api::kCredentials.authority(), tls);
     if (!current && current.error().code == Code::kCancelled) co_return std::unexpected(current.error());
-    if (!current || text_at(*current, "issuer").empty()) continue;
-    co_return text_at(*current, "issuer") != chain.back().fingerprint ||
-        text_at(*current, "authorities") != own.authorities.front().text ||
+    if (!current || current->issuer.empty()) continue;
+    co_return current->issuer != chain.back().fingerprint || current->authorities != own.authorities.front().text ||
         !net::names_host(own.certificate, config::kAgentsName);
   }
   co_return false;
@@ -163,26 +158,26 @@ net::Task<void> Joining::renew_at(net::HostPort node) {
   KR_CO_TRY(const auto tls, net::TlsClient::make(trusted, false, config::kNodesName));
   KR_CO_TRY(const std::string request, net::ask_for_certificate(own.key));
   KR_CO_TRY(const std::string signature, net::sign(own, request));
-  const json body{{"request", request},
-                  {"certificate", own.certificate.text},
-                  {"signature", base64(signature)},
-                  {"addresses", options_.addresses}};
-  KR_CO_TRY(const json answer, co_await access::ask_to_join(pool_, node, api::kCredentials.join, tls, body.dump()));
+  const api::AgentJoin body{.request = request,
+                            .addresses = options_.addresses,
+                            .certificate = own.certificate.text,
+                            .signature = base64(signature)};
+  KR_CO_TRY(const auto answer, co_await access::ask_to_join(pool_, node, api::kCredentials.join({}, body), tls));
   co_return co_await take(answer, own.authorities);
 }
 
 /// Into the folder, if it is what was asked for. The certificate comes last: without it the rest counts for nothing.
-net::Task<void> Joining::take(const json& answer, std::vector<net::PemFile> trusted) {
+net::Task<void> Joining::take(api::AgentCertificate answer, std::vector<net::PemFile> trusted) {
   const auto write = [&]() -> Result<> {
     const path folder(options_.folder);
-    const net::PemFile made{.path = "the new certificate", .text = text_at(answer, "certificate")};
+    const net::PemFile made{.path = "the new certificate", .text = answer.certificate};
     KR_TRY(const net::PemFile own, net::PemFile::read(folder / "agent.key"));
     KR_TRY(const bool is_ours, net::is_key_of(own, {}, made));
     if (!is_ours) return fail(Code::kProtocol, "the issued certificate does not match this agent's key");
     if (const std::string why = net::why_not_trusted(made, trusted, false, system_clock().wall()); !why.empty())
       return fail(Code::kProtocol, "the issued certificate is invalid: {}; check that the clocks are synchronized",
                   why);
-    KR_CHECK(file::replace(folder / "ca.crt", text_at(answer, "authorities")));
+    KR_CHECK(file::replace(folder / "ca.crt", answer.authorities));
     return file::replace(folder / "agent.crt", made.text);
   };
   co_return co_await pool_.run(write);
@@ -193,7 +188,8 @@ net::Task<void> Joining::ask_all(bool renews) {
   const auto list = [this]() -> Result<std::vector<net::HostPort>> { return options_.nodes(); };
   KR_CO_TRY(const auto nodes, co_await pool_.run(list));
   for (const net::HostPort& node : nodes) {
-    auto done = co_await net::with_deadline(access::kJoinTryMax, renews ? renew_at(node) : join_at(node), "join");
+    auto done =
+        co_await net::with_deadline(api::Credentials::kJoin.timeout, renews ? renew_at(node) : join_at(node), "join");
     if (done) co_return Result<>{};
     last = std::move(done).error();
     // Another node may have the authority that this one lacks.

@@ -3,12 +3,12 @@
 // certificate that it has. The key never leaves the folder. Threads: one loop.
 
 #include <functional>
-#include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "config/config.h"
+#include "src/api/messages/join.h"
 #include "src/core/join_token.h"
 #include "src/net/dial.h"
 #include "src/net/task.h"
@@ -54,7 +54,7 @@ class Joining {
   net::Task<net::PemFile> key();
   net::Task<net::TlsFiles> own_files();
   net::Task<bool> is_outdated();
-  net::Task<void> take(const nlohmann::json& answer, std::vector<net::PemFile> trusted);
+  net::Task<void> take(api::AgentCertificate answer, std::vector<net::PemFile> trusted);
 
   const Options options_;
   net::FilePool& pool_;

@@ -1,7 +1,5 @@
 #include "src/agent/access/outage_access.h"
 
-#include <nlohmann/json.hpp>
-
 #include "src/base/log.h"
 
 namespace kraken::agent {
@@ -36,19 +34,16 @@ net::Task<bool> OutageAccess::honours(std::string repository, Digest digest) {
 }
 
 net::Task<void> OutageAccess::renew(PeerInfo self) {
-  nlohmann::ordered_json request{{"peer", self.json()}};
+  api::OutageRequest request{.peer = {std::move(self)}};
   {
     const std::scoped_lock lock(mutex_);
-    if (repositories_.empty()) co_return Result<>{};
-    request["namespaces"] = repositories_;
+    for (const std::string& repository : repositories_)
+      if (auto ns = Namespace::parse(repository)) request.namespaces.push_back(*std::move(ns));
   }
-  KR_CO_TRY(const std::string body, co_await cluster_.post_tracker("/capabilities", request.dump()));
-  const auto response = nlohmann::json::parse(body, nullptr, false);
-  if (!response.is_object()) co_return fail(Code::kProtocol, "the response is not a JSON object");
+  if (request.namespaces.empty()) co_return Result<>{};
+  KR_CO_TRY(auto granted, co_await cluster_.call(api::kTracker.capabilities({}, request)));
   const std::scoped_lock lock(mutex_);
-  capabilities_.clear();
-  for (const auto& [repository, capability] : response.items())
-    if (capability.is_string()) capabilities_[repository] = capability.get<std::string>();
+  capabilities_ = std::move(granted.by_repository);
   co_return Result<>{};
 }
 

@@ -1,7 +1,5 @@
 #include "src/agent/access/peer_access.h"
 
-#include <nlohmann/json.hpp>
-
 #include "src/base/file.h"
 #include "src/base/log.h"
 
@@ -25,12 +23,8 @@ PeerAccess::PeerAccess(std::filesystem::path file, Duration grace, bool has_iden
   if (const auto text = file::read_all(file_, kFileBytesMax)) word_ = word_of(*text);
 }
 
-Result<> PeerAccess::learn(std::string_view answer) {
-  const auto said = nlohmann::json::parse(answer, nullptr, false);
-  if (!said.is_object()) return fail(Code::kProtocol, "the node's response is not a JSON object");
-  const nlohmann::json::json_pointer place("/p2p/access");
-  const bool is_told = said.contains(place) && said[place].is_string();
-  const auto text = is_told ? said[place].get<std::string>() : std::string();
+Result<> PeerAccess::learn(const api::HeartbeatReply& reply) {
+  const std::string& text = reply.p2p.access;
   const Word word = word_of(text);
   const std::scoped_lock lock(mutex_);
   if (word == word_) return {};

@@ -11,6 +11,7 @@
 #include <mutex>
 #include <string_view>
 
+#include "src/api/messages/heartbeat.h"
 #include "src/base/clock.h"
 #include "src/p2p/admission.h"
 
@@ -22,7 +23,7 @@ class PeerAccess {
   PeerAccess(std::filesystem::path file, Duration grace, bool has_identity = false);
 
   /// What a node answered. May block.
-  Result<> learn(std::string_view answer);
+  Result<> learn(const api::HeartbeatReply& reply);
 
   /// Whether the cluster asks who comes. Otherwise everything is as if there were no rights.
   bool has_rights() const { return word_ == Word::kOn || word_ == Word::kOff; }

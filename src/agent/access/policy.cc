@@ -1,18 +1,9 @@
 #include "src/agent/access/policy.h"
 
 #include "src/base/file.h"
-#include "src/base/json_fields.h"
 #include "src/base/log.h"
 
 namespace kraken::agent {
-namespace {
-
-struct PolicyEnvelope {
-  std::optional<AgentPolicy> policy;
-  void fields(this auto& s, auto each) { KR_SPARSE(policy) }
-};
-
-}  // namespace
 
 Policy::Policy(std::filesystem::path file, Cluster& cluster) : file_(std::move(file)), cluster_(cluster) {
   constexpr std::size_t kPolicyBytesMax = 16 << 20;
@@ -35,13 +26,12 @@ void Policy::apply(const AgentPolicy& policy) {
   cluster_.set_checks_pull_secrets(policy.passthrough);
 }
 
-Result<bool> Policy::learn(std::string_view response) {
-  KR_TRY(const auto said, parse_message<PolicyEnvelope>(response));
-  if (!said.policy) return false;
-  apply(*said.policy);
+Result<bool> Policy::learn(const api::HeartbeatReply& reply) {
+  if (!reply.policy) return false;
+  apply(*reply.policy);
   version_ = "unsaved";  // so that the nodes send it again, and do not count this agent
-  KR_CHECK(file::replace(file_, message_text(*said.policy)));
-  version_ = said.policy->version;
+  KR_CHECK(file::replace(file_, message_text(*reply.policy)));
+  version_ = reply.policy->version;
   return true;
 }
 

@@ -15,7 +15,7 @@ class Policy {
   Policy(std::filesystem::path file, Cluster& cluster);
 
   /// Takes the response to a heartbeat. True if that has changed the policy. Blocks.
-  Result<bool> learn(std::string_view response);
+  Result<bool> learn(const api::HeartbeatReply& reply);
   /// Of the policy on disk. Not during `learn`.
   const std::string& version() const { return version_; }
   const BlockList& blocks() const { return blocks_; }

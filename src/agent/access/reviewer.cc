@@ -18,11 +18,12 @@ Reviewer::Reviewer(Cluster& cluster)
   random_bytes(std::as_writable_bytes(std::span(secret_)));
 }
 
-std::string Reviewer::key_of(access::Review request) const {
-  request.head.headers.remove("Accept");
+std::string Reviewer::key_of(const access::Review& request) const {
+  api::AccessReview message = request.message();
+  message.header_lines.erase("Accept");
   if (request.head.route.names_repository())
-    request.head.method_name = request.head.path = request.head.query_string = "";
-  return hmac_sha256(secret_, request.encode());
+    message.method = message.path = message.query = message.action = message.api = "";
+  return hmac_sha256(secret_, message_text(message));
 }
 
 net::Task<access::ReviewResult> Reviewer::review(access::Review request) {
@@ -30,9 +31,10 @@ net::Task<access::ReviewResult> Reviewer::review(access::Review request) {
   const WallTime now = system_clock().wall();
   auto approved = approved_.find(key, now);
   const bool has_credentials = request.head.headers.has("Authorization") || !request.form.empty();
+  auto call = api::kTracker.review({}, request.message());
   // The time must not depend on whether the credentials were approved, and a node may have to hash a password.
-  const auto kind = has_credentials ? NodeRequest::Kind::kHeld : NodeRequest::Kind::kNormal;
-  const auto response = co_await cluster_.post_tracker("/access/review", request.encode(), node_, kind);
+  if (has_credentials) call.limits.pace = api::Pace::kHeld;
+  const auto response = co_await cluster_.call(std::move(call), node_);
 
   if (!response && response.error().code == Code::kUnavailable) {
     const std::string& address = request.head.remote_address;
@@ -44,7 +46,8 @@ net::Task<access::ReviewResult> Reviewer::review(access::Review request) {
     co_return std::unexpected(response.error().within("no node can check the request's permissions"));
   }
 
-  auto result = response ? access::ReviewResult::decode(*response) : std::unexpected(response.error());
+  auto result =
+      response ? Result<access::ReviewResult>(access::ReviewResult::of(*response)) : std::unexpected(response.error());
   // Challenges are kept too: without one, a client never sends its credentials.
   const bool keeps = result && (!result->response || result->response->status == 200 || !has_credentials);
   if (keeps || approved)

@@ -20,7 +20,7 @@ class Reviewer {
   net::Task<access::ReviewResult> review(access::Review request);
 
  private:
-  std::string key_of(access::Review request) const;
+  std::string key_of(const access::Review& request) const;
 
   Cluster& cluster_;
   const std::size_t node_;  // always the same one, which counts failed logins and caches good ones

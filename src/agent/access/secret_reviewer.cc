@@ -1,6 +1,5 @@
 #include "src/agent/access/secret_reviewer.h"
 
-#include "src/base/json_fields.h"
 #include "src/base/rng.h"
 
 namespace kraken::agent {
@@ -19,9 +18,7 @@ net::Task<access::SecretVerdict> SecretReviewer::review(access::SecretReview req
 
   const std::string key = hmac_sha256(salt_, fmt::format("{} {} {}", for_all, request.names_upstream, request.secret));
   const auto earlier = open ? open : known_.find(key, now);
-  const auto response =
-      co_await cluster_.post_tracker("/access/secret", message_text(request), std::nullopt, NodeRequest::Kind::kHeld);
-  const auto verdict = response ? parse_message<SecretVerdict>(*response) : std::unexpected(response.error());
+  const auto verdict = co_await cluster_.call(api::kTracker.review_secret({}, request));
   if (verdict ? verdict->status == 503 : verdict.error().code == Code::kUnavailable) {
     const MonotonicTime moment = system_clock().monotonic();
     const bool is_guess = !open && !request.secret.empty();

@@ -16,7 +16,7 @@ constexpr Duration kTrustPollEvery = 40s;
 
 TrustFollower::TrustFollower(net::Trust& trust, Cluster& cluster, net::FilePool& pool, std::filesystem::path file)
     : trust_(trust), cluster_(cluster), pool_(pool), file_(std::move(file)) {
-  if (auto saved = access::TrustUpdate::decode(file::read_all(file_, kTrustBytesMax).value_or("")))
+  if (auto saved = parse_message<access::TrustUpdate>(file::read_all(file_, kTrustBytesMax).value_or("")))
     apply(*std::move(saved));  // the first poll replaces a bad copy
 }
 
@@ -29,7 +29,7 @@ void TrustFollower::apply(access::TrustUpdate update) {
 Result<bool> TrustFollower::take(const std::string& response, bool is_whole) {
   access::TrustList::Merged merged;
   if (is_whole) {
-    KR_TRY(merged.all, access::TrustUpdate::decode(response));
+    KR_TRY(merged.all, parse_message<access::TrustUpdate>(response));
   } else {
     KR_TRY(merged, applied_->merge(response));
   }
@@ -39,19 +39,17 @@ Result<bool> TrustFollower::take(const std::string& response, bool is_whole) {
 }
 
 net::Task<void> TrustFollower::poll() {
-  const auto post = [this, node = polls_++](const char* path, std::string body) {
-    return cluster_.post_tracker(path, std::move(body), node, NodeRequest::Kind::kHeld);
-  };
-  // Without the parameter, a node of 0.6.0 sends the whole list, however large it is.
-  KR_CO_TRY(std::string response, co_await post("/access/trust?changes=true", applied_ ? applied_->version() : ""));
-  const bool is_whole = response != access::TrustList::kAskForChanges;
-  bool more = !response.empty();
+  const std::size_t node = polls_++;
+  KR_CO_TRY(api::VerbatimJson response,
+            co_await cluster_.call(api::kTracker.trust({}, applied_ ? applied_->version() : ""), node));
+  const bool is_whole = response.text != access::TrustList::kAskForChanges;
+  bool more = !response.text.empty();
   for (std::size_t round = 0; more && round < access::TrustList::kBuckets; ++round) {
     if (!is_whole) {
       if (!applied_) applied_.emplace();
-      KR_CO_TRY(response, co_await post("/access/trust/changes", applied_->checksums()));
+      KR_CO_TRY(response, co_await cluster_.call(api::kTracker.trust_changes({}, applied_->checksums()), node));
     }
-    KR_CO_TRY(more, co_await pool_.run([&] { return take(response, is_whole); }));
+    KR_CO_TRY(more, co_await pool_.run([&] { return take(response.text, is_whole); }));
   }
   co_return Result<>();
 }

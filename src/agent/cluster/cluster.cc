@@ -1,11 +1,9 @@
 #include "src/agent/cluster/cluster.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
+#include <deque>
 
 #include "http/errors.h"
-#include "http/url.h"
-#include "src/base/log.h"
 #include "src/base/rng.h"
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"
@@ -17,24 +15,22 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr std::size_t kAnnounceBytesMax = 1u << 20;
-constexpr Duration kPendingMax = 15min;  // stock's agents poll so long (facts §1.5)
+constexpr Duration kPendingMax = 15min;  // Uber Kraken's agents poll for as long
 
 MonotonicTime now() { return system_clock().monotonic(); }
 
-NodeRequest metainfo_request(const std::string& ns, const Digest& digest, HashQuery query) {
-  return {.target = fmt::format("/namespace/{}/blobs/{}/metainfo?hashes={}{}", http::path_escape(ns), digest.str(),
-                                query.known, query.waits ? "&wait=true" : ""),
-          .key = digest.prefix(),
-          .bytes_max = TorrentInfo::kJsonBytesMax,
-          .kind = query.waits ? NodeRequest::Kind::kHeld : NodeRequest::Kind::kNormal};
+std::size_t key_of(const std::string& name) { return std::hash<std::string>{}(name); }
+
+api::MetaInfoQuery metainfo_query(std::string ns, const Digest& digest, HashQuery query) {
+  return {.ns = std::move(ns), .digest = {digest}, .hashes = query.known, .wait = query.waits};
 }
 
-Result<> check_metainfo_status(const NodeResponse& response, const Digest& digest) {
-  if (response.status == 200) return {};
-  if (response.status == 202) return fail(Code::kPending, "{} is being fetched by the cluster", digest.str());
-  if (response.status == 404) return fail(Code::kNotFound, "blob {} not found", digest.str());
-  return std::unexpected(http::error_from(response.status, response.body, fmt::format("metainfo of {}", digest.str())));
+std::string metainfo_subject(const Digest& digest) { return "metainfo of " + digest.str(); }
+
+std::unexpected<Error> metainfo_error(Error error, const Digest& digest) {
+  if (error.code == Code::kPending) return fail(Code::kPending, "{} is being fetched by the cluster", digest.str());
+  if (error.code == Code::kNotFound) return fail(Code::kNotFound, "blob {} not found", digest.str());
+  return std::unexpected(std::move(error));
 }
 
 net::Task<void> take_update(std::string line, const p2p::Announcer::TakeUpdate& take) {
@@ -42,83 +38,69 @@ net::Task<void> take_update(std::string line, const p2p::Announcer::TakeUpdate& 
   co_return take(std::move(update));
 }
 
+/// Whether one of our nodes has responded. Uber Kraken's build-index has none of the registry's endpoints.
+bool is_from_registry(const http::Answer& answer) { return answer.headers.has("Docker-Distribution-Api-Version"); }
+
 }  // namespace
 
 // --- the tracker
 
 net::Task<p2p::AnnounceReply> Cluster::announce(InfoHash infohash, Digest digest, PeerInfo self, p2p::Claim claim) {
-  nlohmann::ordered_json body;
-  body["name"] = digest.hex();
-  body["digest"] = digest.str();
-  body["info_hash"] = infohash.json();
-  nlohmann::ordered_json peer;
-  peer["peer_id"] = self.peer_id.json();
-  peer["ip"] = self.ip;
-  peer["port"] = self.port;
-  peer["origin"] = self.origin;
-  peer["complete"] = self.complete;
-  body["peer"] = peer;
-  if (!claim.repository.empty()) body["namespace"] = claim.repository;
-  if (claim.wants_capability) body["capability"] = true;
-  if (claim.is_growing) body["growing"] = true;
-  NodeRequest question{
-      .method = http::Method::kPost,
-      .target = "/announce/" + infohash.hex(),
-      // Ours: a node then hands out one holder first and leaves the rest to the swarm (src/node/tracker/routes.h).
-      .headers = {{"Content-Type", "application/json"}, {"Kraken-Swarm", "1"}},
-      .body = body.dump(),
-      .key = digest.prefix(),
-      .bytes_max = kAnnounceBytesMax,
-      .is_optional = true};
-  auto answer = co_await requests_.send(*hosts_.trackers, std::move(question));
-  KR_CO_CHECK(answer);
-  if (answer->status != 200) co_return std::unexpected(http::error_from(answer->status, answer->body, "announce"));
-  const nlohmann::json reply = nlohmann::json::parse(answer->body, nullptr, false);
-  if (!reply.is_object()) co_return fail(Code::kProtocol, "announce: the response is not a JSON object");
-  co_return parse_reply(reply);
+  const api::Announce body{.name = digest.hex(),
+                           .digest = digest,
+                           .info_hash = infohash,
+                           .peer = {std::move(self)},
+                           .ns = std::move(claim.repository),
+                           .capability = claim.wants_capability,
+                           .growing = claim.is_growing};
+  auto request = api::kTracker.announce_v2({.infohash = {infohash}, .sender = {.is_ours = true}}, body);
+  KR_CO_TRY(auto reply, co_await requests_.call(std::move(request), {.key = digest.prefix()}, "announce"));
+  co_return reply_of(std::move(reply));
 }
 
-p2p::AnnounceReply Cluster::parse_reply(const nlohmann::json& reply) {
-  p2p::AnnounceReply out;
-  if (const auto interval = reply.find("interval"); interval != reply.end() && interval->is_number_integer())
-    out.interval = Duration(interval->get<std::int64_t>());
-  if (const auto capability = reply.find("capability"); capability != reply.end() && capability->is_string())
-    out.capability = capability->get<std::string>();
-  if (const auto peers = reply.find("peers"); peers != reply.end() && peers->is_array()) {
-    for (const nlohmann::json& entry : *peers)
-      if (auto parsed = PeerInfo::from_json(entry)) out.peers.push_back(*std::move(parsed));
-  }
-  return out;
+p2p::AnnounceReply Cluster::reply_of(api::AnnounceReply reply) {
+  constexpr std::size_t kHostBytesMax = 255;
+  p2p::AnnounceReply usable{
+      .peers = {}, .interval = Duration(reply.interval), .capability = std::move(reply.capability)};
+  for (Lenient<PeerInfo>& peer : reply.peers)
+    if (!peer.value.ip.empty() && peer.value.ip.size() <= kHostBytesMax) usable.peers.push_back(std::move(peer.value));
+  return usable;
 }
 
 net::Task<TorrentInfo> Cluster::describe(std::string ns, Digest digest, HashQuery query) {
-  NodeRequest question = metainfo_request(ns, digest, query);
-  auto asked = co_await requests_.send(*hosts_.trackers, question);
-  if (!asked && asked.error().code == Code::kUnavailable && knows_origins() && !query.waits &&
-      !asked.error().is_refusal() && silence() < NodeHealth::kDownAfter) {
+  const api::MetaInfoQuery parameters = metainfo_query(ns, digest, query);
+  const NodeRequest routing{.key = digest.prefix()};
+  auto request = api::kTracker.metainfo(parameters);
+  if (query.waits) request.limits.pace = api::Pace::kHeld;
+  auto info = co_await requests_.call(std::move(request), routing, metainfo_subject(digest));
+  if (!info && info.error().code == Code::kUnavailable && knows_origins() && !query.waits &&
+      !info.error().is_refusal() && silence() < NodeHealth::kDownAfter) {
     // The trackers may be all that is unreachable. If a node serves the blob, its origin port has the metainfo too.
-    question.target.insert(0, "/internal");
     const auto served = co_await net::with_deadline(NodeHealth::kProbeAfter, part(ns, digest, 0, 1, requests_.home));
-    if (served) asked = co_await requests_.send(*hosts_.origins, std::move(question));
-    if (served && asked && asked->status == 404) asked->status = 202;  // it is still coming from a backend
+    if (served)
+      info = co_await requests_.call(api::kStandardCalls.metainfo(parameters), routing, metainfo_subject(digest));
+    // The blob is still coming from a backend.
+    if (served && !info && info.error().code == Code::kNotFound) info.error().code = Code::kPending;
   }
-  KR_CO_TRY(const auto answer, std::move(asked));
-  KR_CO_CHECK(check_metainfo_status(answer, digest));
-  KR_CO_TRY(TorrentInfo info, TorrentInfo::parse(answer.body));
-  if (info.metainfo.digest != digest || info.first > query.known)
+  if (!info) co_return metainfo_error(std::move(info).error(), digest);
+  if (info->metainfo.digest != digest || info->first > query.known)
     co_return fail(Code::kProtocol, "requested metainfo for {}, but the tracker returned metainfo for {}", digest.str(),
-                   info.metainfo.digest.str());
+                   info->metainfo.digest.str());
   co_return info;
 }
 
 /// Uber Kraken's tracker ignores `stream`, and sends one line.
 net::Task<void> Cluster::follow(std::string ns, Digest digest, std::uint32_t known, TakeUpdate take) {
   const net::Executor caller = co_await boost::asio::this_coro::executor;
-  NodeRequest question = metainfo_request(ns, digest, {.known = known, .waits = true});
-  question.target += "&stream=true";
-  question.take_line = [&](std::string line) { return net::on(caller, take_update(std::move(line), take)); };
-  KR_CO_TRY(const auto answer, co_await requests_.send(*hosts_.trackers, std::move(question)));
-  co_return check_metainfo_status(answer, digest);
+  api::MetaInfoQuery parameters = metainfo_query(std::move(ns), digest, {.known = known, .waits = true});
+  parameters.stream = true;
+  api::Request request = api::kTracker.metainfo(parameters);
+  request.limits.pace = api::Pace::kHeld;
+  NodeRequest routing{.key = digest.prefix()};
+  routing.take_line = [&](std::string line) { return net::on(caller, take_update(std::move(line), take)); };
+  KR_CO_TRY(const auto answer, co_await requests_.send(std::move(request), std::move(routing)));
+  if (api::is_success(answer.status)) co_return Result<>();
+  co_return metainfo_error(api::error_of(answer, metainfo_subject(digest)), digest);
 }
 
 net::Task<TorrentInfo> Cluster::describe_when_known(std::string ns, Digest digest, std::uint32_t known_hashes) {
@@ -131,64 +113,33 @@ net::Task<TorrentInfo> Cluster::describe_when_known(std::string ns, Digest diges
   }
 }
 
-net::Task<void> Cluster::check_ready(Hosts& hosts, std::string role) {
-  NodeRequest question{.target = "/readiness", .key = requests_.home};
-  KR_CO_TRY(const auto answer,
-            co_await net::with_deadline(NodeHealth::kStuckAfter, requests_.send(hosts, std::move(question)), role));
-  if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, role));
-  co_return Result<>{};
+net::Task<void> Cluster::check_ready(http::Port port, std::string role) {
+  auto request = api::kStandardCalls.readiness();
+  request.ports = port;
+  auto asking = requests_.call(std::move(request), {.key = requests_.home}, role);
+  co_return co_await net::with_deadline(NodeHealth::kStuckAfter, std::move(asking), role);
 }
 
-net::Task<void> Cluster::tracker_ready() { return check_ready(*hosts_.trackers, "tracker"); }
-net::Task<void> Cluster::build_index_ready() { return check_ready(*hosts_.build_indexes, "build index"); }
+net::Task<void> Cluster::tracker_ready() { return check_ready(http::Port::kTrackerPort, "tracker"); }
+net::Task<void> Cluster::build_index_ready() { return check_ready(http::Port::kIndexPort, "build index"); }
 
-namespace {
-
-constexpr const char* kAgentsPath = "/agents";
-
-http::Headers json_headers() { return {{"Content-Type", "application/json"}}; }
-
-}  // namespace
-
-net::Task<std::string> Cluster::tell(std::string presence, std::size_t key) {
+net::Task<api::HeartbeatReply> Cluster::tell(api::Heartbeat report, std::size_t key) {
   requests_.home = key;
-  NodeRequest question{.method = http::Method::kPost,
-                       .target = kAgentsPath,
-                       .headers = json_headers(),
-                       .body = std::move(presence),
-                       .key = key,
-                       .bytes_max = 16 << 20,
-                       .is_optional = true};
-  KR_CO_TRY(auto answer, co_await requests_.send(*hosts_.trackers, std::move(question)));
-  if (answer.status != 200)
-    co_return std::unexpected(http::error_from(answer.status, answer.body, "reporting this agent to a node"));
-  co_return std::move(answer.body);
+  co_return co_await requests_.call(api::kTracker.heartbeat({}, report), {.key = key},
+                                    "reporting this agent to a node");
 }
 
-net::Task<std::string> Cluster::post_tracker(std::string path, std::string body, std::optional<std::size_t> key,
-                                             NodeRequest::Kind kind) {
-  NodeRequest question{.method = http::Method::kPost,
-                       .target = path,
-                       .body = std::move(body),
-                       .key = key.value_or(requests_.home),
-                       .bytes_max = 16 << 20,
-                       .kind = kind};
-  KR_CO_TRY(auto answer, co_await requests_.send(*hosts_.trackers, std::move(question)));
-  if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, path));
-  co_return std::move(answer.body);
-}
-
-net::Task<std::vector<net::HostPort>> Cluster::tell_all(std::string presence, std::vector<net::HostPort> nodes) {
+net::Task<std::vector<net::HostPort>> Cluster::tell_all(api::Heartbeat report, std::vector<net::HostPort> nodes) {
   if (nodes.empty()) {
     KR_CO_TRY(nodes, co_await net::with_deadline(NodeHealth::kFallBackAfter, hosts_.trackers->in_order(0)));
   }
-  const NodeRequest question{
-      .method = http::Method::kPost, .target = kAgentsPath, .headers = json_headers(), .body = std::move(presence)};
+  const api::Request request = api::kTracker.heartbeat({}, report);
   std::deque<Hosts> each;
-  std::vector<net::Task<NodeResponse>> requests;
-  for (const net::HostPort& node : nodes)
-    requests.push_back(
-        net::with_deadline(NodeHealth::kFallBackAfter, requests_.send(each.emplace_back(std::vector{node}), question)));
+  std::vector<net::Task<http::Answer>> requests;
+  for (const net::HostPort& node : nodes) {
+    auto sending = requests_.send(request, {.hosts = &each.emplace_back(std::vector{node})});
+    requests.push_back(net::with_deadline(NodeHealth::kFallBackAfter, std::move(sending)));
+  }
   const auto told = co_await net::parallel(std::move(requests), nodes.size());
   std::vector<net::HostPort> silent;
   for (std::size_t i = 0; i < nodes.size(); ++i)
@@ -198,222 +149,147 @@ net::Task<std::vector<net::HostPort>> Cluster::tell_all(std::string presence, st
 
 // --- the build-index
 
-namespace {
-
-Result<Digest> digest_in(std::string_view text) {
-  while (!text.empty() && (text.back() == '\n' || text.back() == '\r')) text.remove_suffix(1);
-  return Digest::parse(text);
-}
-
-std::string tag_path(const QualifiedTag& tag) { return "/tags/" + http::path_escape(tag.str()); }
-
-http::Headers tag_headers(std::string_view rule, std::string known_manifest = {}) {
-  http::Headers headers{{std::string(registry::kTagsHeader), std::string(rule)}};
-  if (!known_manifest.empty()) headers.add(std::string(registry::kKnownManifestHeader), std::move(known_manifest));
-  return headers;
-}
-
-}  // namespace
-
-net::Task<Cluster::Tag> Cluster::ask_tag(QualifiedTag tag, NodeRequest question) {
-  question.key = std::hash<std::string>{}(tag.str());
-  question.bytes_max = 4096 + registry::kEnclosedBytesMax;
-  KR_CO_TRY(const auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
+net::Task<Cluster::Tag> Cluster::ask_tag(std::string name, api::Call<api::TagReply> query, NodeRequest request) {
+  request.key = key_of(name);
+  KR_CO_TRY(auto answer, co_await requests_.send(std::move(query), std::move(request)));
   const auto stale = registry::stale_headers(answer.headers);
   if (answer.status == 404) co_return Tag{std::nullopt, stale};
   if (answer.status == 403 && answer.headers.has(http::kRefusedHeader))
     co_return std::unexpected(Error{Code::kDenied, answer.body, Refused::kObject});
-  if (answer.status != 200)
-    co_return std::unexpected(http::error_from(answer.status, answer.body, fmt::format("tag {}", tag.str())));
-  const std::size_t line_end = answer.body.find('\n');
-  KR_CO_TRY(auto digest, digest_in(std::string_view(answer.body).substr(0, line_end)));
-  std::string manifest = line_end == std::string::npos ? "" : answer.body.substr(line_end + 1);
-  if (!manifest.empty() && Digest::of(manifest) != digest) manifest.clear();
-  const auto name = DigestName::parse(answer.headers.first(registry::kPushedAsHeader));
-  co_return Tag{digest, stale, name ? std::optional(*name) : std::nullopt, std::move(manifest),
-                TagTraits::parse(answer.headers.first(registry::kTagTraitsHeader))};
+  KR_CO_TRY(api::TagReply reply, api::kBuildIndex.get_tag.read(std::move(answer), name.insert(0, "tag ")));
+  co_return Tag{reply.body.digest, stale, std::move(reply.pushed_as), std::move(reply.body.manifest),
+                TagTraits::parse(reply.traits)};
 }
 
 net::Task<Cluster::Tag> Cluster::tag(QualifiedTag tag, std::string known_manifest) {
-  NodeRequest question{.target = tag_path(tag),
-                       .headers = tag_headers(registry::kTagsStrict, std::move(known_manifest)),
-                       .kind = NodeRequest::Kind::kHeld};
-  co_return co_await ask_tag(std::move(tag), std::move(question));
+  const api::TagQuery query{.tag = {std::move(tag)}, .rule = registry::kTagsStrict, .known_manifest = known_manifest};
+  return ask_tag(query.tag.str(), api::kBuildIndex.get_tag(query));
 }
 
 net::Task<Cluster::Tag> Cluster::upstream_tag(QualifiedTag tag) {
-  NodeRequest question{.target = tag_path(tag) + "?upstream=true", .kind = NodeRequest::Kind::kHeld};
-  KR_CO_TRY(auto seen, co_await ask_tag(tag, std::move(question)));
-  if (seen.digest && !seen.traits.is_mirrored)
+  KR_CO_TRY(auto found, co_await ask_tag(tag.str(), api::kBuildIndex.get_tag({.tag = {tag}, .upstream = {true}})));
+  if (found.digest && !found.traits.is_mirrored)
     co_return fail(Code::kUnavailable, "tag {}: the node did not ask its upstream", tag.str());
-  co_return seen;
+  co_return found;
 }
 
-net::Task<Cluster::Tag> Cluster::tag_without_quorum(QualifiedTag tag, std::string known_manifest,
-                                                    bool has_fallback) {
+net::Task<Cluster::Tag> Cluster::tag_without_quorum(QualifiedTag tag, std::string known_manifest, bool has_fallback) {
   if (has_fallback) KR_CO_CHECK(co_await check_silence(NodeHealth::kStuckAfter));
-  NodeRequest question{.target = tag_path(tag),
-                       .headers = tag_headers(registry::kTagsWithoutQuorum, std::move(known_manifest)),
-                       .kind = NodeRequest::Kind::kHeld,
-                       .is_optional = has_fallback,
-                       .takes_stale_404 = true};
-  co_return co_await ask_tag(std::move(tag), std::move(question));
+  auto query =
+      api::kBuildIndex.get_tag({.tag = {tag}, .rule = registry::kTagsWithoutQuorum, .known_manifest = known_manifest});
+  query.limits.is_optional = has_fallback;
+  co_return co_await ask_tag(tag.str(), std::move(query), {.takes_stale_404 = true});
 }
 
 net::Task<Cluster::Tag> Cluster::stale_tag(QualifiedTag tag) {
-  const std::string name = tag.str();
-  NodeRequest question{.target = tag_path(tag) + "?stale=true", .kind = NodeRequest::Kind::kQuick};
-  KR_CO_TRY(auto seen, co_await ask_tag(std::move(tag), std::move(question)));
-  if (!seen.stale) co_return fail(Code::kProtocol, "tag {}: the node's response does not report its staleness", name);
-  co_return seen;
+  auto query = api::kBuildIndex.get_tag({.tag = {tag}, .stale = {true}});
+  query.limits.pace = api::Pace::kQuick;
+  KR_CO_TRY(auto found, co_await ask_tag(tag.str(), std::move(query)));
+  if (!found.stale)
+    co_return fail(Code::kProtocol, "tag {}: the node's response does not report its staleness", tag.str());
+  co_return found;
 }
-
-namespace {
-
-/// An endpoint of the registry answered, not a build-index that has none.
-bool is_registrys(const http::Headers& headers) { return headers.has("Docker-Distribution-Api-Version"); }
-
-/// The names that a list has under `key`, in order.
-Result<registry::Page> page_of(const http::Headers& headers, std::string_view body, const char* key) {
-  const nlohmann::json reply = nlohmann::json::parse(body, nullptr, false);
-  if (!reply.is_object()) return fail(Code::kProtocol, "the node's list response is not a JSON object");
-  registry::Page page;
-  page.stale = registry::stale_headers(headers);
-  if (const auto names = reply.find(key); names != reply.end() && names->is_array())
-    for (const nlohmann::json& name : *names)
-      if (name.is_string()) page.names.push_back(name.get<std::string>());
-  std::ranges::sort(page.names);
-  if (const auto links = reply.find("Links"); links != reply.end() && links->is_object())
-    if (const auto next = links->find("next"); next != links->end() && next->is_string())
-      page.more = !next->get<std::string>().empty();
-  return page;
-}
-
-}  // namespace
 
 net::Task<registry::Page> Cluster::tags(Repository repository, std::string after, std::size_t count,
                                         bool without_quorum) {
-  std::string target = fmt::format("/repositories/{}/tags?limit={}", http::path_escape(repository.str()),
-                                   std::max<std::size_t>(count, 1));
-  if (!after.empty()) target += "&offset=" + http::query_escape(after);
-  NodeRequest question{.target = std::move(target),
-                       .headers = tag_headers(without_quorum ? registry::kTagsWithoutQuorum : registry::kTagsStrict),
-                       .bytes_max = 8u << 20,
-                       .kind = NodeRequest::Kind::kHeld};
-  KR_CO_TRY(const auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
-  if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, "tags"));
-  KR_CO_TRY(auto page, page_of(answer.headers, answer.body, "result"));
-  // Stock's build-index gives all of them, whatever it is asked.
+  const auto& route = api::kStandardCalls.tags;
+  const std::string_view rule = without_quorum ? registry::kTagsWithoutQuorum : registry::kTagsStrict;
+  KR_CO_TRY(auto answer,
+            co_await requests_.send(route({repository, std::max<std::size_t>(count, 1), after, rule}), {}));
+  registry::Page page{.names = {}, .stale = registry::stale_headers(answer.headers)};
+  KR_CO_TRY(api::TagListing listing, route.read(std::move(answer), "tags"));
+  page.names = std::move(listing.result);
+  std::ranges::sort(page.names);
+  // Uber Kraken's build-index gives all of them, whatever it is asked.
   std::erase_if(page.names, [&](const std::string& name) { return name <= after; });
   if (page.names.empty()) {
     // To a build-index a repository without tags is as one that does not exist; to a registry it is not.
-    NodeRequest exists{.target = fmt::format("/v2/{}/tags/list?n=0", repository.str())};
-    const auto known = co_await requests_.send(*hosts_.build_indexes, std::move(exists));
-    if (known && known->status == 404 && is_registrys(known->headers))
+    const auto known = co_await requests_.send(api::kStandardCalls.oci_tags({.name = repository, .n = 0}), {});
+    if (known && known->status == 404 && is_from_registry(*known))
       co_return fail(Code::kNotFound, "repository {} not found", repository.str());
   }
-  page.more = count > 0 && (page.more || page.names.size() > count);
+  page.more = count > 0 && (!listing.links.next.empty() || page.names.size() > count);
   if (page.names.size() > count) page.names.resize(count);
   co_return page;
 }
 
 net::Task<Cluster::Referrers> Cluster::referrers(Repository repository, DigestName subject,
                                                  std::optional<DigestName> after) {
-  NodeRequest question{.target = fmt::format("/v2/{}/referrers/{}{}", repository.str(), subject.str(),
-                                             after ? "?last=" + after->str() : ""),
-                       .bytes_max = 8u << 20,
-                       .kind = NodeRequest::Kind::kHeld};
-  KR_CO_TRY(auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
+  const auto& route = api::kStandardCalls.referrers;
+  KR_CO_TRY(auto answer, co_await requests_.send(route({std::move(repository), subject, std::move(after)}), {}));
   if (answer.status == 404)
     co_return fail(Code::kUnsupported,
                    "the cluster does not support the referrers API yet; use the referrers tag schema");
-  if (answer.status != 200)
-    co_return std::unexpected(
-        http::error_from(answer.status, answer.body, fmt::format("referrers of {}", subject.str())));
-  co_return Referrers{.json = std::move(answer.body),
-                      .more = answer.headers.has("Link"),
-                      .stale = registry::stale_headers(answer.headers)};
+  Referrers page{.json = {}, .more = answer.headers.has("Link"), .stale = registry::stale_headers(answer.headers)};
+  KR_CO_TRY(api::VerbatimJson index, route.read(std::move(answer), "referrers of " + subject.str()));
+  page.json = std::move(index.text);
+  co_return page;
 }
 
 net::Task<Digest> Cluster::content_of(DigestName name) {
-  NodeRequest question{.target = "/digests/" + name.str(), .key = name.key().prefix(), .bytes_max = 4096};
-  KR_CO_TRY(const auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
-  if (answer.status == 404) co_return fail(Code::kNotFound, "digest {} not found", name.str());
-  if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, name.str()));
-  co_return digest_in(answer.body);
+  auto digest =
+      co_await requests_.call(api::kBuildIndex.digest({name.str()}), {.key = name.key().prefix()}, name.str());
+  if (!digest && digest.error().code == Code::kNotFound)
+    co_return fail(Code::kNotFound, "digest {} not found", name.str());
+  co_return digest;
 }
 
 net::Task<std::optional<Repository>> Cluster::mirror_of(std::string host, Repository repository) {
-  NodeRequest question{.target = fmt::format("/mirrors/{}?ns={}", repository.str(), http::query_escape(host)),
-                       .bytes_max = 4096};
-  KR_CO_TRY(const auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
-  if (answer.status == 204 || !is_registrys(answer.headers)) co_return std::nullopt;
+  const auto& route = api::kBuildIndex.mirror;
+  KR_CO_TRY(auto answer, co_await requests_.send(route({repository, std::move(host)}), {}));
+  if (answer.status == 204 || !is_from_registry(answer)) co_return std::nullopt;
   if (answer.status == 404)
     co_return fail(Code::kNotFound, "repository {} is not mirrored for this `ns`", repository.str());
-  if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, repository.str()));
-  co_return Repository::parse(answer.body);
+  co_return route.read(std::move(answer), repository.str());
 }
 
 net::Task<hub::Import> Cluster::poll(hub::ImportRequest request) {
-  NodeRequest question{.target = hub::poll_target(request),
-                       .key = std::hash<std::string>{}(request.name.str()),
-                       .kind = NodeRequest::Kind::kHeld};
-  KR_CO_TRY(const auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
-  co_return hub::parse_poll(answer.status, answer.body);
+  const std::size_t key = key_of(request.name.str());
+  auto outcome = co_await requests_.call(hub::poll_call(std::move(request)), {.key = key}, "import");
+  co_return hub::polled(std::move(outcome));
 }
 
 net::Task<std::string> Cluster::hub_description(QualifiedTag name) {
-  NodeRequest question{.target = hub::description_target(name),
-                       .key = std::hash<std::string>{}(name.str()),
-                       .kind = NodeRequest::Kind::kHeld,
-                       .is_optional = true};
-  KR_CO_TRY(auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
-  if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, name.str()));
-  co_return std::move(answer.body);
+  auto request = api::kBuildIndex.describe_import({name});
+  KR_CO_TRY(auto description, co_await requests_.call(std::move(request), {.key = key_of(name.str())}, name.str()));
+  co_return std::move(description.text);
 }
 
 net::Task<hub::Excerpt> Cluster::excerpt(content::Permit permit, Digest digest, http::Range range) {
   KR_CO_TRY(const Repository repository, permit.repository());
-  NodeRequest question{.target = hub::excerpt_target(repository, digest, range),
-                       .key = std::hash<std::string>{}(digest.hex()),
-                       .kind = NodeRequest::Kind::kHeld};
-  question.bytes_max += range.length;
-  KR_CO_TRY(auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
-  co_return hub::parse_excerpt(answer.status, std::move(answer.body), range);
-}
-
-net::Task<std::string> Cluster::registries() {
-  NodeRequest question{.target = "/registries"};
-  KR_CO_TRY(auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
-  if (answer.status != 200)
-    co_return std::unexpected(http::error_from(answer.status, answer.body, "the list of registries"));
-  co_return std::move(answer.body);
+  auto request = api::kBuildIndex.excerpt(
+      {repository, digest, fmt::format("{}-{}", range.offset, range.offset + range.length - 1)});
+  request.limits.response_bytes += range.length;
+  KR_CO_TRY(auto reply, co_await requests_.call(std::move(request), {.key = key_of(digest.hex())}, "range"));
+  if (reply.body.size() != range.length)
+    co_return fail(Code::kProtocol, "the node sent {} of {} bytes", reply.body.size(), range.length);
+  co_return hub::Excerpt{std::move(reply.body), reply.status == api::ExcerptReply::kVerified};
 }
 
 net::Task<registry::Page> Cluster::catalog(std::string after, std::size_t count) {
-  NodeRequest question{.target = fmt::format("/v2/_catalog?n={}&last={}", count, http::query_escape(after)),
-                       .kind = NodeRequest::Kind::kHeld};
-  KR_CO_TRY(const auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
-  if (answer.status == 404 && !is_registrys(answer.headers))
+  const auto& route = api::kStandardCalls.catalog;
+  KR_CO_TRY(auto answer, co_await requests_.send(route({count, std::move(after)}), {}));
+  if (answer.status == 404 && !is_from_registry(answer))
     co_return fail(Code::kUnsupported,
                    "the cluster's build-index does not serve the catalog; request it from the proxy");
-  if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, "catalog"));
-  KR_CO_TRY(auto page, page_of(answer.headers, answer.body, "repositories"));
-  page.more = answer.headers.has("Link");
+  registry::Page page{
+      .names = {}, .more = answer.headers.has("Link"), .stale = registry::stale_headers(answer.headers)};
+  KR_CO_TRY(api::OciCatalog listing, route.read(std::move(answer), "catalog"));
+  page.names = std::move(listing.repositories);
+  std::ranges::sort(page.names);
   co_return page;
 }
 
 net::Task<std::string> Cluster::manifest_type(Repository repository, Digest digest) {
-  NodeRequest question{.method = http::Method::kHead,
-                       .target = fmt::format("/v2/{}/manifests/{}", repository.str(), digest.str())};
-  question.headers.set(std::string(kPullHeader), "1");
-  KR_CO_TRY(const auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
-  if (answer.status == 404 && is_registrys(answer.headers))
+  const auto& route = api::kStandardCalls.manifest_type;
+  KR_CO_TRY(auto answer,
+            co_await requests_.send(route({.name = repository, .reference = digest, .is_pull = true}), {}));
+  if (answer.status == 404 && is_from_registry(answer))
     co_return fail(Code::kNotFound, "{} has no manifest {}", repository.str(), digest.str());
-  const std::string type(answer.headers.first("Content-Type"));
-  if (answer.status != 200 || !Manifest::known(type))
+  auto type = route.read(std::move(answer), "manifest");
+  if (!type || !Manifest::known(type->media_type))
     co_return fail(Code::kUnsupported, "the cluster's build-index does not report the media type of {}", digest.str());
-  co_return type;
+  co_return std::move(type->media_type);
 }
 
 net::Task<void> Cluster::check_silence(Duration limit) {
@@ -430,42 +306,33 @@ net::Task<bool> Cluster::is_down() {
 
 // --- holders
 
-namespace {
-
-/// A digest's bytes never change, and a cache gives a deleted blob too: so the node need not ask its leader whether it
-/// is still there.
-std::string held_blob_path(const std::string& ns, const Digest& digest) {
-  return fmt::format("/namespace/{}/blobs/{}?stale=true", http::path_escape(ns), digest.str());
-}
-
-}  // namespace
-
 net::Task<std::string> Cluster::blob(std::string ns, Digest digest, std::uint64_t bytes_max) {
   if (hosts_.origins->empty()) co_return fail(Code::kUnavailable, "no origin is configured; set cluster.hosts");
-  NodeRequest question{
-      .target = held_blob_path(ns, digest), .key = requests_.home, .bytes_max = static_cast<std::size_t>(bytes_max)};
-  KR_CO_TRY(auto answer, co_await requests_.send(*hosts_.origins, std::move(question)));
-  if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, digest.str()));
-  if (Digest::of(answer.body) != digest)
+  auto request = api::kStandardCalls.blob({.ns = std::move(ns), .digest = digest});
+  request.limits.response_bytes = bytes_max;
+  auto content = co_await requests_.call(std::move(request), {.key = requests_.home}, digest.str());
+  // Peers may still have a blob that its backend now denies to the nodes.
+  if (!content && content.error().code == Code::kDenied && content.error().refused == Refused::kPaused)
+    content.error().refused = Refused::kNothing;
+  if (!content) co_return content;
+  if (Digest::of(*content) != digest)
     co_return fail(Code::kDigestMismatch, "digest mismatch in blob {} received from a node", digest.str());
-  requests_.count_content(answer.body.size());
-  co_return std::move(answer.body);
+  requests_.count_content(content->size());
+  co_return content;
 }
 
 net::Task<std::string> Cluster::part(std::string ns, Digest digest, std::uint64_t offset, std::uint64_t bytes,
                                      std::size_t attempt) {
   if (hosts_.origins->empty()) co_return fail(Code::kUnavailable, "no origin is configured; set cluster.hosts");
-  NodeRequest question{.target = held_blob_path(ns, digest),
-                       .headers = {{"Range", fmt::format("bytes={}-{}", offset, offset + bytes - 1)}},
-                       .key = digest.prefix() + attempt,
-                       .bytes_max = static_cast<std::size_t>(bytes),
-                       .kind = NodeRequest::Kind::kHeld};
-  KR_CO_TRY(auto answer, co_await requests_.send(*hosts_.origins, std::move(question)));
-  if (answer.status != 206) co_return std::unexpected(http::error_from(answer.status, answer.body, digest.str()));
-  if (answer.body.size() != bytes)
-    co_return fail(Code::kProtocol, "a node returned {} of {} bytes of {}", answer.body.size(), bytes, digest.str());
-  requests_.count_content(answer.body.size());
-  co_return std::move(answer.body);
+  auto request = api::kStandardCalls.blob(
+      {.ns = std::move(ns), .digest = digest, .range = fmt::format("bytes={}-{}", offset, offset + bytes - 1)});
+  request.limits = {.response_bytes = bytes, .pace = api::Pace::kHeld};
+  KR_CO_TRY(std::string content,
+            co_await requests_.call(std::move(request), {.key = digest.prefix() + attempt}, digest.str()));
+  if (content.size() != bytes)
+    co_return fail(Code::kProtocol, "a node returned {} of {} bytes of {}", content.size(), bytes, digest.str());
+  requests_.count_content(content.size());
+  co_return content;
 }
 
 }  // namespace kraken::agent

@@ -11,30 +11,28 @@
 
 #include "http/client.h"
 #include "src/agent/cluster/node_requests.h"
+#include "src/api/uber.h"
 #include "src/core/bundle.h"
 #include "src/core/names.h"
-#include "src/registry/hub/imports.h"
 #include "src/net/deadline.h"
 #include "src/p2p/announcer.h"
+#include "src/registry/hub/imports.h"
 #include "src/registry/oci/registry.h"
 
 namespace kraken::agent {
 
-struct ClusterHosts {
-  std::unique_ptr<Hosts> trackers;
-  std::unique_ptr<Hosts> build_indexes;
-  std::unique_ptr<Hosts> origins;  // empty where only stock's lists are given: nothing comes straight from a holder
-  std::shared_ptr<KnownNodes> known = nullptr;  // what the three fall back on; null: nothing is learned
-};
-
 class Cluster final : public p2p::Announcer, public hub::Imports {
  public:
   Cluster(http::Client& client, ClusterHosts hosts, net::Executor loop)
-      : hosts_(std::move(hosts)),
-        requests_(client, {hosts_.trackers.get(), hosts_.build_indexes.get()}, std::move(loop)) {
-    requests_.known = hosts_.known;
-  }
+      : hosts_(std::move(hosts)), requests_(client, hosts_, std::move(loop)) {}
   void stop() { requests_.stop(); }
+
+  /// Sends any call of src/api. Without a key it goes to the node of `tell`. kNotFound: the node lacks the route.
+  template <class T>
+  net::Task<T> call(api::Call<T> request, std::optional<std::size_t> key = {}) {
+    std::string path = request.target.substr(0, request.target.find('?'));
+    return requests_.call(std::move(request), {.key = key.value_or(requests_.home)}, std::move(path));
+  }
 
   /// For a caller that has a fallback: kUnavailable within a second, and at once while the nodes stay silent.
   template <class T>
@@ -47,7 +45,7 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
 
   net::Task<p2p::AnnounceReply> announce(InfoHash infohash, Digest digest, PeerInfo self, p2p::Claim claim) override;
   net::Task<TorrentInfo> describe(std::string ns, Digest digest, HashQuery query) override;
-  /// The same, repeated while it is kPending.
+  /// Repeats `describe` while it is kPending.
   net::Task<TorrentInfo> describe_when_known(std::string ns, Digest digest, std::uint32_t known_hashes = 0);
   net::Task<void> follow(std::string ns, Digest digest, std::uint32_t known, TakeUpdate take) override;
 
@@ -57,7 +55,7 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
   };
   /// Those of the blobs that the nodes have at hand. Fails with Uber Kraken's trackers.
   net::Task<std::vector<LookedUp>> look_up(std::string ns, std::vector<Digest> digests, std::uint64_t content_max);
-  /// The same for the content of small blobs.
+  /// The content of those small blobs that the nodes have at hand.
   net::Task<std::vector<BundledBlob>> bundle(std::string ns, std::vector<Digest> digests);
   struct ImageReply {
     std::vector<PeerInfo> agents;  // that pull the image
@@ -84,7 +82,7 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
     /// Whether a quorum has confirmed it. Its upstream may not have.
     bool is_linearizable() const { return !stale || stale->is_backends; }
   };
-  /// Linearizable. `known_manifest` is for registry::kKnownManifestHeader; empty: none is wanted.
+  /// Linearizable. `known_manifest` is for api::kKnownManifestHeader; empty: none is wanted.
   net::Task<Tag> tag(QualifiedTag tag, std::string known_manifest = {});
   /// What the upstream has under a tag that hides it.
   net::Task<Tag> upstream_tag(QualifiedTag tag);
@@ -104,8 +102,6 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
   net::Task<Digest> content_of(DigestName name);
   /// As registry::Mirrors::find. None from Uber Kraken's build-index.
   net::Task<std::optional<Repository>> mirror_of(std::string host, Repository repository);
-  /// The nodes' GET /registries. kNotFound from Uber Kraken's build-index.
-  net::Task<std::string> registries();
   net::Task<hub::Import> poll(hub::ImportRequest request) override;
   net::Task<std::string> hub_description(QualifiedTag name) override;
   net::Task<hub::Excerpt> excerpt(content::Permit permit, Digest digest, http::Range range) override;
@@ -129,26 +125,21 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
   /// GET /readiness of a build-index and of a tracker; the error says which is not.
   net::Task<void> build_index_ready();
   net::Task<void> tracker_ready();
-  /// Says to one node, the same one while it answers, that this agent runs, and gives its answer
-  /// (src/node/tracker/agents.h). kNotFound: Uber Kraken's trackers lack this route.
-  net::Task<std::string> tell(std::string presence, std::size_t key);
-  /// A request of src/registry/auth/review.h or src/api/messages/preheat.h. kNotFound: the node does not serve that path.
-  /// Without a key it goes to the node of `tell`.
-  net::Task<std::string> post_tracker(std::string path, std::string body, std::optional<std::size_t> key = {},
-                                      NodeRequest::Kind kind = {});
+  /// Reports to one node, the same one while it answers. kNotFound: Uber Kraken's trackers lack this route.
+  net::Task<api::HeartbeatReply> tell(api::Heartbeat report, std::size_t key);
   /// To these nodes or else to all, within a second: it may have been another one before. Returns those that did not
   /// hear it.
-  net::Task<std::vector<net::HostPort>> tell_all(std::string presence, std::vector<net::HostPort> nodes = {});
+  net::Task<std::vector<net::HostPort>> tell_all(api::Heartbeat report, std::vector<net::HostPort> nodes = {});
   bool checks_pull_secrets() const { return requests_.checks_pull_secrets; }
   void set_checks_pull_secrets(bool checks) { requests_.checks_pull_secrets = checks; }
 
  private:
   /// kUnavailable: the nodes have been silent for so long, and answer no probe now.
   net::Task<void> check_silence(Duration limit);
-  net::Task<void> check_ready(Hosts& hosts, std::string role);
-  static p2p::AnnounceReply parse_reply(const nlohmann::json& reply);
+  net::Task<void> check_ready(http::Port port, std::string role);
+  static p2p::AnnounceReply reply_of(api::AnnounceReply reply);
   net::Task<void> announce_batch(PeerInfo self, std::span<const Seed> seeds, bool is_refresh);
-  net::Task<Tag> ask_tag(QualifiedTag tag, NodeRequest question);
+  net::Task<Tag> ask_tag(std::string name, api::Call<api::TagReply> query, NodeRequest request = {});
 
   ClusterHosts hosts_;
   NodeRequests requests_;

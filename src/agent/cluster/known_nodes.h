@@ -7,10 +7,10 @@
 #include <filesystem>
 #include <mutex>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "config/config.h"
+#include "src/api/messages/heartbeat.h"
 #include "src/net/dial.h"
 
 namespace kraken::agent {
@@ -22,7 +22,7 @@ class KnownNodes {
 
   /// Takes the list from a heartbeat response; one without a list changes nothing. Blocks, and fails if the list cannot
   /// be stored. One caller at a time.
-  Result<> learn(std::string_view response);
+  Result<> learn(const api::HeartbeatReply& reply);
   /// Appends the nodes that `hosts` lacks, starting with the one that `key` selects.
   void append_to(std::vector<net::HostPort>& hosts, std::uint16_t port, std::size_t key) const;
 

@@ -4,6 +4,7 @@
 
 #include "http/errors.h"
 #include "src/agent/cluster/known_nodes.h"
+#include "src/api/uber.h"
 #include "src/base/log.h"
 #include "src/core/agent_policy.h"
 #include "src/core/cluster_header.h"
@@ -17,12 +18,15 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
   using Node = NodeHealth::Node;
   static constexpr Duration kTick = std::chrono::milliseconds(250);
 
-  Call(NodeRequests& owner, NodeRequest request, const std::vector<Node>& nodes)
-      : owner_(owner), request_(std::move(request)), failures_left_(std::max(kFailuresMin, nodes.size() / 2 + 1)) {
+  Call(NodeRequests& owner, api::Request message, NodeRequest request, const std::vector<Node>& nodes)
+      : owner_(owner),
+        message_(std::move(message)),
+        request_(std::move(request)),
+        failures_left_(std::max(kFailuresMin, nodes.size() / 2 + 1)) {
     for (const Node& node : nodes) untried_.push_back(node);
   }
 
-  net::Task<NodeResponse> run() {
+  net::Task<http::Answer> run() {
     while (!result_ && !is_hopeless()) {
       const std::uint64_t seen = changed_.version();
       const MonotonicTime next = std::min(start_due_attempt(), deadline_);
@@ -31,17 +35,19 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
     }
     if (!result_ && !best_ && now() >= deadline_)
       for (const Attempt& attempt : running_) health_.demote(attempt.node, State::kDown, now());
-    auto result = std::exchange(result_, NodeResponse()).value_or(std::move(best_));
+    auto result = std::exchange(result_, http::Answer()).value_or(std::move(best_));
     if (stream_) KR_CO_CHECK(co_await read_lines(*std::move(stream_)));
     co_return result;
   }
 
-  const NodeRequest& request() const { return request_; }
+  std::shared_ptr<Call> repeated(const std::vector<Node>& nodes) const {
+    return std::make_shared<Call>(owner_, message_, request_, nodes);
+  }
   /// Ports that another cluster serves, if none of this cluster's has responded.
   std::size_t taken_over() const { return was_answered_ ? 0 : taken_over_; }
 
  private:
-  using Kind = NodeRequest::Kind;
+  using Pace = api::Pace;
   using State = NodeHealth::State;
   static constexpr std::size_t kFailuresMin = 3;
   static constexpr std::uint64_t kDrainedBytesMax = 1 << 20;  // of an unwanted response, to keep its connection
@@ -66,12 +72,12 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
   bool has_candidates() const { return failures_left_ > 0 && !(untried_.empty() && again_.empty()); }
 
   bool is_hopeless() {
-    if (is_receiving()) return now() - began_ >= NodeRequest::kTimeout;
+    if (is_receiving()) return now() - began_ >= timeout_;
     if (running_.empty()) return !has_candidates() || std::max(now(), retry_at_) >= deadline_;
     health_.waiting(now());
     const Duration silence = health_.silence(now());
-    if (silence >= NodeHealth::kProbeAfter && request_.kind != Kind::kProbe) owner_.start_probe();
-    const Duration least = request_.is_optional ? NodeHealth::kStuckAfter : NodeHealth::kDownAfter;
+    if (silence >= NodeHealth::kProbeAfter && pace_ != Pace::kProbe) owner_.start_probe();
+    const Duration least = message_.limits.is_optional ? NodeHealth::kStuckAfter : NodeHealth::kDownAfter;
     const Duration silence_max =
         std::clamp(health_.late_after(running_.front().node, now()), least, NodeHealth::kDownAfter);
     const auto is_down = [this](const Attempt& attempt) { return health_.is_host_down(attempt.node, now()); };
@@ -80,9 +86,9 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
   }
 
   Duration hedge_delay(const Node& node) const {
-    if (request_.kind == Kind::kQuick) return kTick;
-    if (request_.kind == Kind::kProbe) return kTick * std::ssize(running_);  // it must reach three hosts within kGrace
-    const int ticks = request_.kind == Kind::kHeld ? 8 : 2;
+    if (pace_ == Pace::kQuick) return kTick;
+    if (pace_ == Pace::kProbe) return kTick * std::ssize(running_);  // it must reach three hosts within kGrace
+    const int ticks = pace_ == Pace::kHeld ? 8 : 2;
     return std::clamp(health_.late_after(node, now()), ticks * kTick, NodeHealth::kStuckAfter);
   }
 
@@ -99,8 +105,7 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
       repeat_if_stuck(running_.front());
     } else if (const MonotonicTime due = last.began + hedge_delay(last.node); now() < due) {
       return due;
-    } else if (request_.kind == Kind::kProbe || is_failover(last.node, *best_of(untried_)) ||
-               health_.take_hedge(now())) {
+    } else if (pace_ == Pace::kProbe || is_failover(last.node, *best_of(untried_)) || health_.take_hedge(now())) {
       owner_.hedges_.add();
       start_best(untried_);
     }
@@ -121,12 +126,10 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
     return state_of(to) < state_of(from) && (state_of(from) == State::kDown || is_fast(to));
   }
 
-  /// A busy node still answers cheap requests at once, so it must also owe no late response of this kind.
+  /// A busy node still answers cheap requests at once, so it must also owe no late response at this pace.
   bool is_fast(const Node& node) const {
     const MonotonicTime recently = now() - 2 * kTick;
-    const auto first_since = [&](MonotonicTime time) {
-      return owner_.open_.lower_bound({name_of(node), request_.kind, time});
-    };
+    const auto first_since = [&](MonotonicTime time) { return owner_.open_.lower_bound({name_of(node), pace_, time}); };
     return health_.heard(node) > recently && health_.late_after(node, now()) < kTick &&
            first_since(MonotonicTime::min()) == first_since(recently);
   }
@@ -134,7 +137,7 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
   State state_of(const Node& node) const { return health_.state(node, now()); }
   std::list<Node>::iterator best_of(std::list<Node>& nodes) const {
     // With under a second before a fallback, the node that responded last is the safest choice.
-    const bool is_urgent = request_.kind == Kind::kProbe || (request_.kind == Kind::kQuick && !running_.empty());
+    const bool is_urgent = pace_ == Pace::kProbe || (pace_ == Pace::kQuick && !running_.empty());
     return std::ranges::min_element(nodes, {}, [&](const Node& node) {
       const auto is_same_host = [&](const Attempt& attempt) { return attempt.node.host == node.host; };
       const Duration unheard =
@@ -166,7 +169,7 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
         health_.demote(attempt->node, State::kSlow, now());
       return !result_ || now() - attempt->began < NodeHealth::kDownAfter + kGrace;
     };
-    const auto open = owner_.open_.emplace(name_of(attempt->node), request_.kind, attempt->began);
+    const auto open = owner_.open_.emplace(name_of(attempt->node), pace_, attempt->began);
     auto response = co_await net::while_alive(is_useful, exchange(*attempt, discards_idle), {});
     owner_.open_.erase(open);
     const Attempt ended = *attempt;
@@ -174,7 +177,7 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
     health_.ended();
     if (!response && response.error().code != Code::kTooLarge) {
       health_.demote(ended.node, State::kDown, now());
-      log::debug("agent.host_failed", "host={} target={} error={}", name_of(ended.node), request_.target,
+      log::debug("agent.host_failed", "host={} target={} error={}", name_of(ended.node), message_.target,
                  response.error().to_string());
     }
     if (!result_) judge(ended, std::move(response));
@@ -182,20 +185,20 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
     co_return Result<>();
   }
 
-  net::Task<NodeResponse> exchange(Attempt& attempt, bool discards_idle) {
+  net::Task<http::Answer> exchange(Attempt& attempt, bool discards_idle) {
     http::ClientRequest sent;
-    sent.method = request_.method;
+    sent.method = message_.method;
     sent.host = attempt.node.host;
     sent.port = attempt.node.port;
-    sent.target = request_.target;
-    sent.headers = request_.headers;
+    sent.target = message_.target;
+    sent.headers = message_.headers;
     sent.headers.add(http::kTimeoutHeader, std::to_string((deadline_ - now()) / std::chrono::milliseconds(1)));
     if (owner_.checks_pull_secrets) sent.headers.add(kPassthroughHeader, "1");
-    if (auto id = owner_.known ? owner_.known->cluster() : ""; !id.empty())
+    if (auto id = owner_.hosts_.known ? owner_.hosts_.known->cluster() : ""; !id.empty())
       sent.headers.add(kExpectedClusterHeader, std::move(id));
-    sent.body = request_.body;
+    sent.body = message_.body;
     sent.dial_timeout = kDialTimeout;
-    sent.timeout = sent.handshake_timeout = NodeRequest::kTimeout;
+    sent.timeout = sent.handshake_timeout = timeout_;
     sent.idle_timeout =
         std::min(NodeHealth::kDownAfter, (request_.take_line ? NodeHealth::kProbeAfter : 2 * NodeHealth::kStuckAfter) +
                                              health_.late_after(attempt.node, now()));
@@ -205,19 +208,20 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
       ++taken_over_;
       co_return fail(Code::kUnavailable, "it belongs to another cluster");
     }
-    const bool is_typical = request_.kind != Kind::kHeld && request_.kind != Kind::kProbe && response.status < 500;
+    const bool is_typical = pace_ != Pace::kHeld && pace_ != Pace::kProbe && response.status < 500;
     health_.responded(attempt.node, is_typical ? std::optional(now() - attempt.began) : std::nullopt, now());
     attempt.is_receiving = true;
-    NodeResponse whole{response.status, response.headers, {}};
+    http::Answer whole{response.status, response.headers, {}};
     if (request_.take_line && response.status == 200) {
       if (!result_) stream_.emplace(attempt.node, std::move(response));
     } else if (!result_ || response.content_length <= kDrainedBytesMax) {
-      KR_CO_TRY(whole.body, co_await response.read_all(response.status < 300 ? request_.bytes_max : kDrainedBytesMax));
+      KR_CO_TRY(whole.body,
+                co_await response.read_all(response.status < 300 ? message_.limits.response_bytes : kDrainedBytesMax));
     }
     co_return whole;
   }
 
-  void judge(const Attempt& attempt, Result<NodeResponse> response) {
+  void judge(const Attempt& attempt, Result<http::Answer> response) {
     const Node& node = attempt.node;
     needs_attempt_ = true;
     if (!response) {
@@ -231,10 +235,10 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
     const bool is_stale_404 = status == 404 && headers.has("Warning");
     const bool is_unknown =
         owner_.client_.has_identity() && (status == 401 || (status == 403 && body.contains("client certificate")));
-    if (request_.kind == Kind::kProbe || (status < 500 && status != 429 && !is_stale_404 && !is_unknown))
+    if (pace_ == Pace::kProbe || (status < 500 && status != 429 && !is_stale_404 && !is_unknown))
       return finish(attempt, std::move(response));
 
-    Error error = http::with_refusal(http::error_from(status, body, name_of(node)).as(Code::kUnavailable), headers);
+    Error error = api::error_of(*response, name_of(node)).as(Code::kUnavailable);
     if (error.is_refusal()) return finish(attempt, std::unexpected(std::move(error)));
     if (is_unknown)
       error = {Code::kDenied, "the nodes do not accept this agent's certificate: " + error.detail, Refused::kLogin};
@@ -246,7 +250,7 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
     if (is_stale_404 && request_.takes_stale_404) {
       best_ = std::move(response);
       // The others get a moment to know better. This caller has served the tag, which has probably been deleted.
-      if (request_.is_optional) deadline_ = std::min(deadline_, now() + 2 * kTick);
+      if (message_.limits.is_optional) deadline_ = std::min(deadline_, now() + 2 * kTick);
     } else if (!best_) {
       best_ = std::unexpected(std::move(error));
     }
@@ -260,7 +264,7 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
     if (untried_.empty()) retry_at_ = now() + kRetry.delay(retries_ += is_busy ? 2 : 1);
   }
 
-  void finish(const Attempt& winner, Result<NodeResponse> result) {
+  void finish(const Attempt& winner, Result<http::Answer> result) {
     result_ = std::move(result);
     for (const Attempt& other : running_)
       if (other.began < winner.began && health_.heard(other.node) <= other.began)
@@ -269,7 +273,7 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
 
   net::Task<void> read_lines(Stream stream) {
     for (;;) {
-      auto line = co_await stream.response.read_line(request_.bytes_max);
+      auto line = co_await stream.response.read_line(message_.limits.response_bytes);
       if (!line && line.error().code == Code::kCancelled) co_return std::unexpected(line.error());
       if (!line) {
         health_.demote(stream.node, State::kDown, now());
@@ -283,9 +287,12 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
 
   NodeRequests& owner_;
   NodeHealth& health_ = owner_.health_;
+  const api::Request message_;
   const NodeRequest request_;
+  const Pace pace_ = message_.limits.pace;
+  const Duration timeout_ = message_.timeout_or(NodeRequest::kTimeout);
   const MonotonicTime began_ = now();
-  MonotonicTime deadline_ = began_ + NodeRequest::kTimeout;
+  MonotonicTime deadline_ = began_ + timeout_;
 
   std::list<Node> untried_;
   std::list<Node> again_;  // they may do better after a backoff
@@ -299,28 +306,34 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
   bool was_answered_ = false;
   bool has_failed_ = false;  // with an error that load does not explain
 
-  Result<NodeResponse> best_ = fail(Code::kUnavailable, "no node responded");
-  std::optional<Result<NodeResponse>> result_;  // set: the request has ended
+  Result<http::Answer> best_ = fail(Code::kUnavailable, "no node responded");
+  std::optional<Result<http::Answer>> result_;  // set: the request has ended
   std::optional<Stream> stream_;
   net::Event changed_;
 };
 
-net::Task<NodeResponse> NodeRequests::send(Hosts& hosts, NodeRequest request) {
-  return net::on(scope_.executor(), run({&hosts}, std::move(request)));
+Hosts& NodeRequests::hosts_of(http::Ports ports) const {
+  if (ports.has(http::Port::kTrackerPort)) return *hosts_.trackers;
+  return ports.has(http::Port::kIndexPort) ? *hosts_.build_indexes : *hosts_.origins;
 }
 
-net::Task<NodeResponse> NodeRequests::run(std::vector<Hosts*> roles, NodeRequest request) {
+net::Task<http::Answer> NodeRequests::send(api::Request message, NodeRequest request) {
+  Hosts* const hosts = request.hosts != nullptr ? request.hosts : &hosts_of(message.ports);
+  return net::on(scope_.executor(), run({hosts}, std::move(message), std::move(request)));
+}
+
+net::Task<http::Answer> NodeRequests::run(std::vector<Hosts*> roles, api::Request message, NodeRequest request) {
   std::vector<net::HostPort> nodes;
   for (Hosts* hosts : roles) {
     KR_CO_TRY(const auto order, co_await hosts->in_order(request.key));
     nodes.insert(nodes.end(), order.begin(), order.end());
   }
-  auto call = std::make_shared<Call>(*this, std::move(request), nodes);
+  auto call = std::make_shared<Call>(*this, std::move(message), std::move(request), nodes);
   auto response = co_await call->run();
-  if (response || !known || 2 * call->taken_over() <= nodes.size()) co_return response;
+  if (response || !hosts_.known || 2 * call->taken_over() <= nodes.size()) co_return response;
   log::warn("agent.cluster_replaced", "most nodes belong to another cluster, which this agent now uses");
-  known->forget_cluster();
-  call = std::make_shared<Call>(*this, call->request(), nodes);
+  hosts_.known->forget_cluster();
+  call = call->repeated(nodes);
   co_return co_await call->run();
 }
 
@@ -329,8 +342,11 @@ NodeRequests::Probes::FlightPtr NodeRequests::start_probe() {
 }
 
 net::Task<void> NodeRequests::probe() {
-  NodeRequest request{.target = "/readiness", .key = home, .kind = NodeRequest::Kind::kProbe, .is_optional = true};
-  const auto response = co_await run(probed_, std::move(request));
+  api::Request readiness = api::kStandardCalls.readiness();
+  readiness.limits.pace = api::Pace::kProbe;
+  readiness.limits.is_optional = true;
+  std::vector roles{hosts_.trackers.get(), hosts_.build_indexes.get()};
+  const auto response = co_await run(std::move(roles), std::move(readiness), {.key = home});
   const bool is_unreachable = !response && response.error().code == Code::kUnavailable;
   if (is_unreachable && !was_unreachable_)
     log::warn("agent.cluster_silent", "no node responds; serving what this agent and its peers have");

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <sstream>
 
-#include "http/router.h"
+#include "src/api/binder.h"
 #include "src/api/uber.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
@@ -15,19 +15,17 @@ constexpr std::size_t kMirrorsMax = 10'000;
 constexpr std::size_t kHostBytesMax = 261;  // a DNS name and a port
 constexpr Duration kMirrorTtl = std::chrono::minutes(1);
 
-net::Task<> relay_registries(http::Exchange& exchange, Cluster& cluster) {
-  auto list = co_await cluster.registries();
+net::Task<> relay_registries(Cluster& cluster, http::Exchange& exchange) {
+  const auto list = co_await cluster.call(api::kBuildIndex.registries());
   if (!list)
     co_return co_await exchange.reply(list.error().code == Code::kNotFound ? 404 : 503, {}, list.error().detail);
-  http::Headers headers{{"Content-Type", "application/json"}};
-  co_return co_await exchange.reply(200, std::move(headers), *std::move(list));
+  co_return co_await api::reply(exchange, *list);
 }
 
 }  // namespace
 
 void add_registries_route(http::Router& router, Cluster& cluster) {
-  router.add(api::kAgentApi.registries,
-             [&cluster](http::Exchange& exchange) { return relay_registries(exchange, cluster); });
+  api::Binder(router, std::ref(cluster))(api::kAgentApi.registries, relay_registries);
 }
 
 Mirrors::Mirrors(Cluster& cluster, net::FilePool& pool, std::filesystem::path file)

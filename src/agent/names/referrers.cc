@@ -5,10 +5,10 @@
 
 #include <algorithm>
 #include <charconv>
-#include <nlohmann/json.hpp>
 
 #include "src/agent/unix_age.h"
 #include "src/base/file.h"
+#include "src/base/json_fields.h"
 #include "src/base/log.h"
 
 namespace kraken::agent {
@@ -18,30 +18,32 @@ namespace {
 constexpr std::size_t kListBytesMax = 8u << 20;
 constexpr std::size_t kSumDigits = 8;
 
-std::string text_of(const nlohmann::json& object, const char* name) {
-  const auto found = object.find(name);
-  return found != object.end() && found->is_string() ? found->get<std::string>() : std::string();
-}
+struct ReferrersIndex {
+  struct Entry {
+    DigestName digest = Digest();
+    std::uint64_t size = 0;
+    std::string media_type{}, artifact_type{};
+    RawJson annotations{};
+    void fields(this auto& s, auto each) {
+      KR_REQUIRED(digest) KR_NULLABLE(size, annotations) each("mediaType", s.media_type, Presence::kNullable);
+      each("artifactType", s.artifact_type, Presence::kNullable);
+    }
+  };
+  std::vector<Entry> manifests{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(manifests) }
+};
 
 Result<std::vector<registry::Referrer>> parse(const std::string& json) {
-  const nlohmann::json index = nlohmann::json::parse(json, nullptr, false);
-  const auto entries = index.is_object() ? index.find("manifests") : index.end();
-  if (!index.is_object() || entries == index.end() || !entries->is_array())
-    return fail(Code::kProtocol, "referrers: the response is not an image index");
+  auto index = parse_message<ReferrersIndex>(json);
+  if (!index) return fail(Code::kProtocol, "referrers: the response is not an image index: {}", index.error().detail);
   std::vector<registry::Referrer> listed;
-  for (const nlohmann::json& entry : *entries) {
-    if (!entry.is_object()) return fail(Code::kProtocol, "referrers: an entry is not a JSON object");
-    KR_TRY(const DigestName name, DigestName::parse(text_of(entry, "digest")));
-    registry::Referrer one{.digest = name.key(),
-                           .media_type = text_of(entry, "mediaType"),
-                           .size = 0,
-                           .artifact_type = text_of(entry, "artifactType"),
-                           .annotations = {}};
-    if (const auto size = entry.find("size"); size != entry.end() && size->is_number_unsigned())
-      one.size = size->get<std::uint64_t>();
-    if (const auto annotations = entry.find("annotations"); annotations != entry.end())
-      one.annotations = annotations->dump();
-    if (name.is_sha512()) one.pushed_as = name;
+  for (ReferrersIndex::Entry& entry : index->manifests) {
+    registry::Referrer one{.digest = entry.digest.key(),
+                           .media_type = std::move(entry.media_type),
+                           .size = entry.size,
+                           .artifact_type = std::move(entry.artifact_type),
+                           .annotations = std::move(entry.annotations.text)};
+    if (entry.digest.is_sha512()) one.pushed_as = entry.digest;
     listed.push_back(std::move(one));
   }
   return listed;

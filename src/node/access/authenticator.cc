@@ -23,16 +23,6 @@ Caller rejected(std::string_view proof, std::string why) {
 
 }  // namespace
 
-std::string_view credentials(const http::Operation& head, std::string_view scheme) {
-  std::string_view text = head.headers.first("Authorization");
-  if (text.size() <= scheme.size() || text[scheme.size()] != ' ' ||
-      !http::equal_ignoring_case(text.substr(0, scheme.size()), scheme))
-    return {};
-  text.remove_prefix(scheme.size());
-  text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
-  return text;
-}
-
 Authenticator::Authenticator(std::shared_ptr<const net::Certificates> certificates, net::FilePool& pool)
     : certificates_(std::move(certificates)),
       tokens_(certificates_),

@@ -13,6 +13,7 @@
 #include "src/node/access/robots.h"
 #include "src/node/access/subject.h"
 #include "src/node/access/tokens.h"
+#include "src/registry/auth/challenge.h"
 #include "src/registry/auth/guesses.h"
 
 namespace kraken::access {
@@ -36,9 +37,6 @@ struct Source {
   std::string address;
   std::string agent = {};  // the agent that received the request and reports the address; empty: this node did
 };
-
-/// What follows `scheme` in the Authorization header, or "".
-std::string_view credentials(const http::Operation& head, std::string_view scheme);
 
 class Authenticator {
  public:

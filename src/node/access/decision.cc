@@ -2,9 +2,7 @@
 
 #include <cctype>
 
-#include "src/base/printable.h"
 #include "src/core/names.h"
-#include "src/registry/oci/answers.h"
 
 namespace kraken::access {
 namespace {
@@ -90,12 +88,6 @@ std::optional<Denial> decide(const Rules& rules, const Caller& caller, const Ope
   if (caller.is_limited())
     return Denial{401, "the token is limited to repositories; use a password or a certificate", "insufficient_scope"};
   return std::nullopt;
-}
-
-http::Answer error_response(const Operation& operation, int status, std::string_view code, const std::string& message) {
-  if (operation.route.api == http::Api::kOci) return registry::refuse(status, code, printable(message));
-  return {
-      .status = status, .headers = {{"Content-Type", "text/plain; charset=utf-8"}}, .body = printable(message) + "\n"};
 }
 
 http::Answer response_to(const Denial& denial, const Operation& operation, const Realm& realm) {

@@ -26,8 +26,5 @@ struct Realm {
 };
 
 http::Answer response_to(const Denial& denial, const http::Operation& operation, const Realm& realm);
-/// An OCI error on the registry's routes, and plain text elsewhere.
-http::Answer error_response(const http::Operation& operation, int status, std::string_view code,
-                            const std::string& message);
 
 }  // namespace kraken::access

@@ -1,105 +1,75 @@
 #include "src/node/access/join_routes.h"
 
-#include <nlohmann/json.hpp>
-
 #include "src/api/binder.h"
 #include "src/api/registry.h"
 #include "src/core/base64.h"
-#include "src/core/json_text.h"
 #include "src/net/identity.h"
 
 namespace kraken::access {
 namespace {
 
 using http::Exchange;
-using nlohmann::json;
 using std::chrono::seconds;
 
-constexpr std::size_t kBodyBytesMax = 32 * 1024;
 constexpr std::uint32_t kUsesMax = 1'000'000;
 constexpr std::int64_t kSecondsMax = 365 * 24 * 3600;
 
-net::Task<json> read_object(Exchange& exchange) {
-  KR_CO_TRY(const std::string body, co_await exchange.read_all(kBodyBytesMax));
-  json object = json::parse(body, nullptr, false);
-  if (!object.is_object()) co_return fail(Code::kInvalidArgument, "the request body is not a JSON object");
-  co_return object;
-}
-
-std::int64_t number_at(const json& object, const char* key) {
-  const auto found = object.find(key);
-  return found != object.end() && found->is_number_integer() ? found->get<std::int64_t>() : 0;
-}
-
-net::Task<void> answer(Exchange& exchange, int status, const json& body) {
-  return api::reply_json(exchange, body.dump(), status);
-}
-
-net::Task<void> tell_authority(Joining& joining, Exchange& exchange) {
+net::Task<api::Authority> tell_authority(Joining& joining) {
   KR_CO_TRY(const auto authority, joining.authority());
-  KR_CO_TRY(const std::string issuer, co_await joining.issuer());
-  co_return co_await answer(
-      exchange, 200, {{"authority", authority.text}, {"authorities", joining.authorities()}, {"issuer", issuer}});
+  KR_CO_TRY(std::string issuer, co_await joining.issuer());
+  co_return api::Authority{authority.text, joining.authorities(), std::move(issuer)};
 }
 
-net::Task<void> join(Joining& joining, Exchange& exchange) {
-  KR_CO_TRY(const json body, co_await read_object(exchange));
-  Joining::Asked asked{.request = text_at(body, "request"),
-                       .label = text_at(body, "label"),
-                       .token = text_at(body, "token"),
-                       .secret = text_at(body, "secret"),
-                       .proof = text_at(body, "proof"),
-                       .certificate = text_at(body, "certificate"),
-                       .signature = from_base64(text_at(body, "signature")).value_or(""),
-                       .audit = exchange.request().audit};
-  if (const auto addresses = body.find("addresses"); addresses != body.end())
-    for (const json& address : *addresses)
-      if (address.is_string()) asked.addresses.push_back(address.get<std::string>());
-  if (asked.audit && !asked.label.empty()) asked.audit->note("agent", asked.label);
-  KR_CO_TRY(const auto joined, co_await joining.join(std::move(asked), exchange.request().remote_address));
-  co_return co_await answer(
-      exchange, 200,
-      {{"certificate", joined.certificate}, {"authorities", joined.authorities}, {"proof", joined.proof}});
+net::Task<api::AgentCertificate> join(Joining& joining, const http::RequestHead& head, api::AgentJoin body) {
+  if (head.audit && !body.label.empty()) head.audit->note("agent", body.label);
+  Joining::Asked asked{.request = std::move(body.request),
+                       .label = std::move(body.label),
+                       .token = std::move(body.token),
+                       .secret = std::move(body.secret),
+                       .proof = std::move(body.proof),
+                       .certificate = std::move(body.certificate),
+                       .signature = from_base64(body.signature).value_or(""),
+                       .addresses = std::move(body.addresses),
+                       .audit = head.audit};
+  KR_CO_TRY(const auto joined, co_await joining.join(std::move(asked), head.remote_address));
+  co_return api::AgentCertificate{joined.certificate, joined.authorities, joined.proof};
 }
 
-net::Task<void> list(Joining& joining, Exchange& exchange) {
+net::Task<api::JoinTokenList> list(Joining& joining) {
   KR_CO_TRY(const auto tokens, co_await joining.tokens().list());
   const WallTime now = system_clock().wall();
-  json out = json::array();
+  api::JoinTokenList listed;
   for (const KnownToken& token : tokens)
-    out.push_back({{"id", token.id},
-                   {"uses", token.uses},
-                   {"until", std::chrono::duration_cast<seconds>(token.until.time_since_epoch()).count()},
-                   {"replaces", token.replaces},
-                   {"problem", why_not(token, now)}});
-  co_return co_await answer(exchange, 200, {{"tokens", std::move(out)}});
+    listed.tokens.push_back({.id = token.id,
+                             .problem = why_not(token, now),
+                             .replaces = token.replaces,
+                             .until = std::chrono::system_clock::to_time_t(token.until),
+                             .uses = token.uses});
+  co_return listed;
 }
 
-/// Whoever makes a token makes its secret, and tells nobody but its hash.
-net::Task<void> add(Joining& joining, Exchange& exchange) {
-  KR_CO_TRY(const json body, co_await read_object(exchange));
-  const std::int64_t uses = number_at(body, "uses");
-  const std::int64_t lasts = number_at(body, "seconds");
-  const JoinToken form{.authority = std::string(64, '0'), .id = text_at(body, "id"), .secret = text_at(body, "hash")};
-  if (uses < 1 || uses > kUsesMax || lasts < 1 || lasts > kSecondsMax || !JoinToken::parse(form.str()))
+net::Task<void> add(Joining& joining, Exchange& exchange, api::NewJoinToken token) {
+  const JoinToken form{.authority = std::string(64, '0'), .id = token.id, .secret = token.hash};
+  if (token.uses < 1 || token.uses > kUsesMax || token.seconds < 1 || token.seconds > kSecondsMax ||
+      !JoinToken::parse(form.str()))
     co_return fail(
         Code::kInvalidArgument,
         "a join token requires an ID, the hash of its secret, 1 to {} uses and a lifetime of at most {} seconds",
         kUsesMax, kSecondsMax);
   KR_CO_TRY(const auto authority, joining.authority());
-  const auto replaces = body.find("replaces");
-  if (const auto& audit = exchange.request().audit) audit->note("join_token", form.id);
-  KR_CO_CHECK(co_await joining.tokens().add({.id = form.id,
-                                             .hash = form.secret,
-                                             .uses = static_cast<std::uint32_t>(uses),
-                                             .until = system_clock().wall() + seconds(lasts),
-                                             .replaces = replaces != body.end() && *replaces == true}));
-  co_return co_await answer(exchange, 201,
-                            {{"authority", authority.fingerprint}, {"install", joining.install_command()}});
+  if (const auto& audit = exchange.request().audit) audit->note("join_token", token.id);
+  KR_CO_CHECK(co_await joining.tokens().add({.id = token.id,
+                                             .hash = token.hash,
+                                             .uses = static_cast<std::uint32_t>(token.uses),
+                                             .until = system_clock().wall() + seconds(token.seconds),
+                                             .replaces = token.replaces}));
+  http::Answer answer = api::write_response(api::AddedJoinToken{authority.fingerprint, joining.install_command()});
+  answer.status = 201;
+  co_return co_await api::send_answer(exchange, std::move(answer));
 }
 
-net::Task<void> revoke(Joining& joining, Exchange& exchange) {
-  KR_CO_CHECK(co_await joining.tokens().revoke(exchange.param(0)));
+net::Task<void> revoke(Joining& joining, Exchange& exchange, api::ById token) {
+  KR_CO_CHECK(co_await joining.tokens().revoke(std::move(token.id)));
   co_return co_await exchange.reply(204);
 }
 
@@ -122,18 +92,17 @@ net::Task<void> deny_tokens(const Joining& joining) {
 
 void add_join_routes(http::Router& router, Joining& joining, bool has_guard) {
   const api::Binder serve(router, std::ref(joining));
-  const auto for_admins = [&joining, has_guard](auto* handler) {
-    return [&joining, has_guard, handler](Exchange& exchange) {
-      return has_guard || has_operator_certificate(exchange.request()) ? handler(joining, exchange)
-                                                                       : deny_tokens(joining);
-    };
+  const auto serve_admins = [&](const auto& route, auto* handler) {
+    router.add(route, [&joining, has_guard, bound = serve.bind(route, handler)](Exchange& exchange) {
+      return has_guard || has_operator_certificate(exchange.request()) ? bound(exchange) : deny_tokens(joining);
+    });
   };
   // Both decide by what is in the request: who joins has nothing else to show yet.
   serve(api::kCredentials.authority, tell_authority);
   serve(api::kCredentials.join, join);
-  router.add(api::kCredentials.list_join_tokens, for_admins(list));
-  router.add(api::kCredentials.add_join_token, for_admins(add));
-  router.add(api::kCredentials.revoke_join_token, for_admins(revoke));
+  serve_admins(api::kCredentials.list_join_tokens, list);
+  serve_admins(api::kCredentials.add_join_token, add);
+  serve_admins(api::kCredentials.revoke_join_token, revoke);
 }
 
 }  // namespace kraken::access

@@ -1,5 +1,6 @@
 #include "src/node/access/review_routes.h"
 
+#include "src/api/binder.h"
 #include "src/api/uber.h"
 #include "src/net/deadline.h"
 #include "src/node/access/token_route.h"
@@ -9,7 +10,11 @@
 namespace kraken::access {
 namespace {
 
-constexpr std::size_t kReviewBytesMax = 128 * 1024;
+struct ReviewDeps {
+  Gate& gate;
+  const net::Certificates& certificates;
+  IsPublic is_public;
+};
 
 /// The agent's own CAs and revocations may be out of date, so the client's certificate is verified again.
 http::Way way_of(const Review& review, const net::Certificates& certificates) {
@@ -47,41 +52,36 @@ net::Task<ReviewResult> evaluate(Review review, std::string agent, Gate& gate, c
   co_return result;
 }
 
-net::Task<void> answer_review(http::Exchange& exchange, Gate& gate, const net::Certificates& certificates,
-                              const IsPublic& is_public) {
-  KR_CO_TRY(const std::string body, co_await exchange.read_all(kReviewBytesMax));
-  KR_CO_TRY(Review review, Review::decode(body));
-  review.head.trace_id = exchange.request().trace_id;
-  std::string agent(exchange.request().headers.first(kSubjectHeader));
-  const auto reads_public = co_await reads_public_upstream(review, is_public);
+net::Task<api::AccessVerdict> answer_review(const ReviewDeps& deps, const http::RequestHead& head,
+                                            api::AccessReview message) {
+  Review review = Review::of(std::move(message));
+  review.head.trace_id = head.trace_id;
+  std::string agent(head.headers.first(kSubjectHeader));
+  const auto reads_public = co_await reads_public_upstream(review, deps.is_public);
   ReviewResult result;
   if (!reads_public.value_or(false)) {
-    KR_CO_TRY(result, co_await evaluate(std::move(review), std::move(agent), gate, certificates));
+    KR_CO_TRY(result, co_await evaluate(std::move(review), std::move(agent), deps.gate, deps.certificates));
   }
   if (result.response && !reads_public)
     co_return fail(Code::kUnavailable, "cannot find out whether the repository is public: {}",
                    reads_public.error().detail);
-  co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, result.encode());
+  co_return result.message();
 }
 
 class TrustRoutes {
  public:
   explicit TrustRoutes(const net::Trust& trust) : trust_(trust) {}
 
-  net::Task<void> poll(http::Exchange& exchange) {
+  api::VerbatimJson poll(api::TrustQuery /*query*/, const std::string& known_version) {
     constexpr std::size_t kWholeBytesMax = 8192;
-    KR_CO_TRY(const std::string known, co_await exchange.read_all(64));
     const auto list = current();
-    std::string_view body = list->text();
-    if (body.size() > kWholeBytesMax) body = TrustList::kAskForChanges;
-    co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}},
-                                      std::string(known == list->version() ? "" : body));
+    if (known_version == list->version()) return {};
+    return {list->text().size() > kWholeBytesMax ? std::string(TrustList::kAskForChanges) : list->text()};
   }
 
-  net::Task<void> changes(http::Exchange& exchange) {
-    KR_CO_TRY(const std::string checksums, co_await exchange.read_all(TrustList::kBuckets * TrustList::kChecksumBytes));
-    KR_CO_TRY(std::string body, current()->changes_for(checksums));
-    co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, std::move(body));
+  Result<api::VerbatimJson> changes(const std::string& checksums) {
+    KR_TRY(std::string body, current()->changes_for(checksums));
+    return api::VerbatimJson{std::move(body)};
   }
 
  private:
@@ -101,12 +101,10 @@ class TrustRoutes {
 }  // namespace
 
 void add_review_routes(http::Router& router, Gate& gate, const net::Certificates& certificates, IsPublic is_public) {
-  router.add(api::kTracker.review, [&gate, &certificates, is_public](http::Exchange& exchange) {
-    return answer_review(exchange, gate, certificates, is_public);
-  });
-  const auto trust = std::make_shared<TrustRoutes>(certificates.trust());
-  router.add(api::kTracker.trust, std::bind_front(&TrustRoutes::poll, trust));
-  router.add(api::kTracker.trust_changes, std::bind_front(&TrustRoutes::changes, trust));
+  api::Binder(router, ReviewDeps{gate, certificates, std::move(is_public)})(api::kTracker.review, answer_review);
+  const api::Binder serve(router, std::make_shared<TrustRoutes>(certificates.trust()));
+  serve(api::kTracker.trust, &TrustRoutes::poll);
+  serve(api::kTracker.trust_changes, &TrustRoutes::changes);
 }
 
 }  // namespace kraken::access

@@ -10,8 +10,6 @@ namespace kraken::access {
 
 void add_token_route(http::Router& router, Gate& gate);
 
-inline constexpr std::size_t kTokenFormBytesMax = 16 * 1024;
-
 /// The response of /token. `form` is the body of a POST. `agent` is as in Source.
 net::Task<http::Answer> issue_token(Gate& gate, const http::RequestHead& head, std::string form,
                                     std::string agent = {});

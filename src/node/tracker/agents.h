@@ -2,12 +2,6 @@
 // Which agents run: each says so twice a minute to one node, and when it stops. For `kraken status`, and to select
 // agents for preheat.
 //
-//   POST /agents   {"name", "address", "port"?, "problem"?, "health"?}   its API, what it waits for, and AgentHealth
-//                  {"name", "address", "leaves": true, "except"?}   I stop, or now report to the node with that label
-//   200 {"nodes": [HOST, ...], "ready", "agents", "open", "names": [HOST, ...],
-//        "p2p": {"access": ("on" | "off")?, "encryption": "off" | "preferred" | "required"}}: see ClusterInfo; "agents"
-//   is how many report to this node. Or 400 with an error message. Uber Kraken's trackers answer 404.
-//
 // In memory, of the node that was told: one that restarts hears of its agents within half a minute. Threads: any.
 
 #include <cstddef>
@@ -16,14 +10,11 @@
 #include <memory>
 #include <mutex>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "src/api/messages/heartbeat.h"
 #include "src/base/clock.h"
-#include "src/base/error.h"
-#include "src/core/agent_health.h"
-#include "src/core/agent_policy.h"
 
 namespace kraken::http {
 class Router;
@@ -53,7 +44,7 @@ class Agents {
 
   /// kInvalidArgument for what no agent says; kOverloaded with kMost of them.
   /// Returns the version of the policy that the agent enforces.
-  Result<std::string> hear(std::string_view json, std::string identity = {}, const std::string& self = {});
+  Result<std::string> hear(const api::Heartbeat& report, std::string identity = {}, const std::string& self = {});
   /// By name and address.
   std::vector<Agent> list() const;
   /// Includes agents that stopped without saying so.
@@ -72,18 +63,10 @@ class Agents {
   std::map<std::pair<std::string, std::string>, Told> agents_;  // by name and address
 };
 
-/// What an agent learns from the response.
+/// What a node has to tell its agents.
 struct ClusterInfo {
-  std::vector<std::string> nodes;               // the ring's hosts
-  std::string peer_access;                      // p2p.access; empty if authentication is disabled
-  bool is_ready = false;                        // as /readiness would answer
-  bool has_preheat = false;                     // "preheat": some agent has a job (src/api/messages/preheat.h)
+  api::HeartbeatReply reply{};                  // without `agents` and `policy`
   std::shared_ptr<const AgentPolicy> policy{};  // sent if the agent has another; null: it may be out of date
-  std::string id = {};                          // empty until the cluster has formed
-  std::string node = {};                        // this node's label
-  bool is_open = false;                         // access.open
-  std::vector<std::string> names = {};          // by which clients may address the cluster, and so its agents
-  std::string peer_encryption = {};             // the node's p2p::Encryption::Mode
 };
 
 /// `info` is called for each request, on any loop.

@@ -1,8 +1,6 @@
 #include "src/node/tracker/batches.h"
 
-#include <nlohmann/json.hpp>
-
-#include "http/router.h"
+#include "src/api/binder.h"
 #include "src/api/uber.h"
 #include "src/core/base64.h"
 #include "src/core/bundle.h"
@@ -13,14 +11,14 @@
 namespace kraken::tracker {
 namespace {
 
-constexpr std::size_t kSeedsBytesMax = 256 << 10;
+constexpr std::size_t kNamespacesMax = 64;
 constexpr std::size_t kLookupResponseBytes = 512 << 10;  // no further blob is added beyond this
 constexpr std::uint64_t kContentBytesMax = 16 << 10;
 constexpr std::size_t kReadsAtOnce = 8;
 constexpr std::size_t kAgentsPerBlob = 8;  // besides those of the image
 
-Result<content::Permit> permit_of(const http::Exchange& exchange) {
-  KR_TRY(const auto ns, Namespace::parse(exchange.param(0)));
+Result<content::Permit> permit_of(const http::Exchange& exchange, const api::InNamespace& where) {
+  KR_TRY(const auto ns, Namespace::parse(where.ns));
   return content::Permit::for_request(exchange.request(), ns);
 }
 
@@ -31,16 +29,14 @@ std::string entry_json(const MetaInfoSource::Blob& blob) {
 }
 
 /// Leaves out any blob that is not at hand. The agent asks for that one when a client needs it, and learns why.
-net::Task<> look_up(http::Exchange& exchange, MetaInfoSource& source) {
-  KR_CO_TRY(const auto permit, permit_of(exchange));
-  KR_CO_TRY(const auto body, co_await exchange.read_all(kAnnounceBytesMax));
-  KR_CO_TRY(const Lookup lookup, parse_lookup(body));
+net::Task<> look_up(const Deps& deps, http::Exchange& exchange, api::InNamespace where, api::Lookup lookup) {
+  KR_CO_TRY(const auto permit, permit_of(exchange, where));
   std::string blobs;
   for (auto digest = lookup.digests.begin(); digest != lookup.digests.end() && blobs.size() < kLookupResponseBytes;) {
     std::vector<net::Task<MetaInfoSource::Blob>> reads;
     while (digest != lookup.digests.end() && reads.size() < kReadsAtOnce)
       reads.push_back(
-          source.at_hand(permit, *digest++, std::min(lookup.content_max, kContentBytesMax), lookup.with_hashes));
+          deps.metainfo->at_hand(permit, *digest++, std::min(lookup.content_max, kContentBytesMax), lookup.hashes));
     const auto results = co_await net::parallel(std::move(reads), kReadsAtOnce);
     for (const auto& blob : results)
       if (blob && blobs.size() < kLookupResponseBytes) blobs += (blobs.empty() ? "" : ",") + entry_json(*blob);
@@ -49,15 +45,13 @@ net::Task<> look_up(http::Exchange& exchange, MetaInfoSource& source) {
 }
 
 /// Like `look_up`, for the content of small blobs.
-net::Task<> send_bundle(http::Exchange& exchange, MetaInfoSource& source) {
-  KR_CO_TRY(const auto permit, permit_of(exchange));
-  KR_CO_TRY(const auto body, co_await exchange.read_all(kAnnounceBytesMax));
-  KR_CO_TRY(const Lookup lookup, parse_lookup(body));
+net::Task<> send_bundle(const Deps& deps, http::Exchange& exchange, api::InNamespace where, api::Lookup lookup) {
+  KR_CO_TRY(const auto permit, permit_of(exchange, where));
   KR_CO_CHECK(co_await exchange.start(200, {{"Content-Type", "application/octet-stream"}}, std::nullopt));
   for (auto digest = lookup.digests.begin(); digest != lookup.digests.end();) {
     std::vector<net::Task<MetaInfoSource::Blob>> reads;
     while (digest != lookup.digests.end() && reads.size() < kReadsAtOnce)
-      reads.push_back(source.at_hand(permit, *digest++, kBundledBlobBytesMax, false));
+      reads.push_back(deps.metainfo->at_hand(permit, *digest++, kBundledBlobBytesMax, false));
     std::string part;
     for (const auto& blob : co_await net::parallel(std::move(reads), kReadsAtOnce))
       if (blob && blob->content) add_to_bundle(part, blob->metainfo->json, *blob->content);
@@ -69,12 +63,12 @@ net::Task<> send_bundle(http::Exchange& exchange, MetaInfoSource& source) {
 /// What a host needs for one blob besides the image's agents: a node, other agents that have the blob, and a
 /// capability.
 net::Task<std::string> blob_handout(const http::RequestHead& head, const Deps& deps, const content::Permit& permit,
-                                    const ImageAnnounce& announce, std::size_t image_agents, Digest digest) {
+                                    const api::ImageAnnounce& announce, std::size_t image_agents, Digest digest) {
   KR_CO_TRY(const auto blob, co_await deps.metainfo->at_hand(permit, digest, 0, false));
   KR_CO_TRY(auto holders, co_await deps.holders->holders(digest));
-  const Zone zone = Zone::of(announce.peer.peer_id);
+  const Zone zone = Zone::of(announce.peer.info.peer_id);
   Handout others =
-      deps.peers->sample(blob.metainfo->infohash, announce.peer.peer_id, sample_size(zone, kAgentsPerBlob));
+      deps.peers->sample(blob.metainfo->infohash, announce.peer.info.peer_id, sample_size(zone, kAgentsPerBlob));
   keep_near(others.peers, zone, kAgentsPerBlob);
   others.peers_known = std::max(others.peers_known, image_agents);
   // The same order for all layers, so that a host keeps its connection to one node.
@@ -83,21 +77,22 @@ net::Task<std::string> blob_handout(const http::RequestHead& head, const Deps& d
   const auto peers = peers_for_ours(std::move(others), std::move(holders),
                                     [&](const PeerInfo& holder) { return deps.holders->is_in_zone(holder, zone); });
   std::string capability;
-  if (deps.grants != nullptr && announce.wants_capability) {
-    KR_CO_TRY(capability, deps.grants->sign(head, announce.peer, permit.name(), digest));
+  if (deps.grants != nullptr && announce.capability) {
+    KR_CO_TRY(capability, deps.grants->sign(head, announce.peer.info, permit.name(), digest));
   }
   co_return fmt::format(R"("{}":{})", digest.str(), announce_json(&peers, deps.announce_interval, nullptr, capability));
 }
 
 /// Like `look_up`, it leaves out blobs that are not at hand.
-net::Task<> announce_image(http::Exchange& exchange, Deps deps) {
-  KR_CO_TRY(const auto permit, permit_of(exchange));
-  KR_CO_TRY(const auto body, co_await exchange.read_all(kAnnounceBytesMax));
-  KR_CO_TRY(const ImageAnnounce announce, parse_image_announce(body));
+net::Task<> announce_image(const Deps& deps, http::Exchange& exchange, api::InNamespace where,
+                           api::ImageAnnounce announce) {
+  KR_CO_TRY(const auto permit, permit_of(exchange, where));
+  announce.peer.info.complete = false;
   // The repository is part of the key: the permission covers no other.
   const InfoHash swarm = provisional_infohash(Digest::of(permit.name() + "@" + announce.image.str()), {});
-  const Zone zone = Zone::of(announce.peer.peer_id);
-  Handout agents = deps.peers->announce(swarm, announce.image, announce.peer, sample_size(zone, deps.announce_limit));
+  const Zone zone = Zone::of(announce.peer.info.peer_id);
+  Handout agents =
+      deps.peers->announce(swarm, announce.image, announce.peer.info, sample_size(zone, deps.announce_limit));
   keep_near(agents.peers, zone, deps.announce_limit);
   std::vector<net::Task<std::string>> handouts;
   handouts.reserve(announce.digests.size());
@@ -112,41 +107,39 @@ net::Task<> announce_image(http::Exchange& exchange, Deps deps) {
                                                 announce_json(&agents.peers, deps.announce_interval, nullptr), blobs));
 }
 
-net::Task<> grant_for_outage(http::Exchange& exchange, const Grants* grants) {
-  KR_CO_TRY(const auto body, co_await exchange.read_all(kAnnounceBytesMax));
-  KR_CO_TRY(const OutageRequest request, parse_outage_request(body));
-  auto granted = nlohmann::json::object();
-  if (grants != nullptr) granted = grants->for_outage(exchange.request(), request);
-  co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, granted.dump());
+Result<api::OutageCapabilities> grant_for_outage(const Deps& deps, const http::RequestHead& head,
+                                                 const api::OutageRequest& request) {
+  if (request.namespaces.size() > kNamespacesMax)
+    return fail(Code::kInvalidArgument, "\"namespaces\" must be an array of at most {} names", kNamespacesMax);
+  if (deps.grants == nullptr) return api::OutageCapabilities();
+  return api::OutageCapabilities{deps.grants->for_outage(head, request)};
 }
 
-net::Task<> add_seeds(http::Exchange& exchange, PeerIndex& peers, Grants* grants) {
-  KR_CO_TRY(const auto body, co_await exchange.read_all(kSeedsBytesMax));
-  KR_CO_TRY(const Seeds seeds, parse_seeds(body));
-  for (const Announce& seed : seeds.blobs) {
-    if (grants != nullptr) {
-      const auto granted = co_await grants->grant(exchange.request(), seed);
+net::Task<RawJson> add_seeds(const Deps& deps, const http::RequestHead& head, api::Seeds seeds) {
+  for (const api::Seed& blob : seeds.blobs) {
+    KR_CO_TRY(const Announce seed, announce_of(blob, seeds.peer.info));
+    if (deps.grants != nullptr) {
+      const auto granted = co_await deps.grants->grant(head, seed);
       if (!granted) continue;
     }
-    if (seeds.is_refresh) {
-      peers.refresh(*seed.infohash, seed.peer);
+    if (seeds.refresh) {
+      deps.peers->refresh(blob.info_hash.value, seed.peer);
     } else {
-      peers.announce(*seed.infohash, seed.digest, seed.peer, 0);
+      deps.peers->announce(blob.info_hash.value, seed.digest, seed.peer, 0);
     }
   }
-  co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, "{}\n");
+  co_return RawJson{"{}"};
 }
 
 }  // namespace
 
 void add_batch_routes(http::Router& router, Deps deps) {
-  router.add(api::kTracker.lookup, [deps](http::Exchange& exchange) { return look_up(exchange, *deps.metainfo); });
-  router.add(api::kTracker.bundle, [deps](http::Exchange& exchange) { return send_bundle(exchange, *deps.metainfo); });
-  router.add(api::kTracker.announce_image, [deps](http::Exchange& exchange) { return announce_image(exchange, deps); });
-  router.add(api::kTracker.capabilities,
-             [deps](http::Exchange& exchange) { return grant_for_outage(exchange, deps.grants); });
-  router.add(api::kTracker.seeds,
-             [deps](http::Exchange& exchange) { return add_seeds(exchange, *deps.peers, deps.grants); });
+  const api::Binder serve(router, deps);
+  serve(api::kTracker.lookup, look_up);
+  serve(api::kTracker.bundle, send_bundle);
+  serve(api::kTracker.announce_image, announce_image);
+  serve(api::kTracker.capabilities, grant_for_outage);
+  serve(api::kTracker.seeds, add_seeds);
 }
 
 }  // namespace kraken::tracker

@@ -5,7 +5,6 @@
 
 namespace kraken::tracker {
 
-/// POST /namespace/<ns>/lookup, /namespace/<ns>/announce, /seeds and /capabilities.
 void add_batch_routes(http::Router& router, Deps deps);
 
 }  // namespace kraken::tracker

@@ -84,11 +84,12 @@ Result<std::string> Grants::sign(const http::RequestHead& head, const PeerInfo& 
 }
 
 std::map<std::string, std::string> Grants::for_outage(const http::RequestHead& head,
-                                                      const OutageRequest& request) const {
+                                                      const api::OutageRequest& request) const {
   std::map<std::string, std::string> granted;
   const auto add = [&](const std::string& repository) {
     if (!http::may(head, http::Verb::kPull, repository)) return;
-    if (auto capability = sign(head, request.peer, repository, Digest())) granted[repository] = *std::move(capability);
+    if (auto capability = sign(head, request.peer.info, repository, Digest()))
+      granted[repository] = *std::move(capability);
   };
   add(std::string(http::kEveryRepository));
   if (!granted.empty()) return granted;

@@ -38,7 +38,7 @@ class Grants {
   Result<std::string> sign(const http::RequestHead& head, const PeerInfo& peer, std::string repository,
                            const Digest& digest) const;
   /// Outage capabilities by repository, for those that the requester may pull; one for "" if it may pull all.
-  std::map<std::string, std::string> for_outage(const http::RequestHead& head, const OutageRequest& request) const;
+  std::map<std::string, std::string> for_outage(const http::RequestHead& head, const api::OutageRequest& request) const;
 
  private:
   net::Task<std::string> examine(const http::RequestHead& head, Announce announce);

@@ -1,7 +1,6 @@
 #include "src/node/tracker/routes.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "http/errors.h"
 #include "http/exchange.h"
@@ -23,14 +22,16 @@ class Handlers {
  public:
   explicit Handlers(Deps deps) : deps_(std::move(deps)) {}
 
-  net::Task<> announce_v1(http::Exchange& exchange) { return announce(exchange, false); }
-  net::Task<> announce_v2(http::Exchange& exchange) { return announce(exchange, true); }
-  net::Task<> announce_digest(http::Exchange& exchange);
-  net::Task<> metainfo(http::Exchange& exchange);
+  net::Task<> announce(http::Exchange& exchange, api::AnnounceSender sender, api::Announce message);
+  net::Task<> announce_v2(http::Exchange& exchange, api::AnnounceTarget target, api::Announce message) {
+    message.info_hash = target.infohash.value;
+    return announce(exchange, target.sender, std::move(message));
+  }
+  net::Task<> announce_digest(http::Exchange& exchange, api::DigestAnnounce message);
+  net::Task<> metainfo(http::Exchange& exchange, api::MetaInfoQuery query);
 
  private:
-  net::Task<> announce(http::Exchange& exchange, bool infohash_in_path);
-  net::Task<> describe(http::Exchange& exchange, content::Permit permit, Digest digest, std::string known);
+  net::Task<> describe(http::Exchange& exchange, content::Permit permit, api::MetaInfoQuery request);
   net::Task<TorrentInfo> poll(content::Permit permit, Digest digest, HashQuery query);
   net::Task<std::vector<PeerInfo>> handout(InfoHash infohash, Digest digest, PeerInfo peer, bool ours, std::vector<std::string> growing_at);
 
@@ -60,20 +61,9 @@ net::Task<std::vector<PeerInfo>> Handlers::handout(InfoHash infohash, Digest dig
   co_return ours ? peers_for_ours(std::move(others), std::move(peers), is_near) : peers_for_stock(std::move(others), std::move(peers), deps_.policy);
 }
 
-net::Task<> Handlers::announce(http::Exchange& exchange, bool infohash_in_path) {
-  KR_CO_TRY(const auto body, co_await exchange.read_all(kAnnounceBytesMax));
-  KR_CO_TRY(auto parsed, parse_announce(body));
-  if (infohash_in_path) {
-    const auto infohash = InfoHash::parse(exchange.param(0));
-    if (!infohash) co_return fail(Code::kInvalidArgument, "parse infohash: {}", infohash.error().detail);
-    parsed.infohash = *infohash;
-  }
+net::Task<> Handlers::announce(http::Exchange& exchange, api::AnnounceSender sender, api::Announce message) {
+  KR_CO_TRY(auto parsed, announce_of(std::move(message)));
   if (!parsed.infohash) co_return fail(Code::kInvalidArgument, "announce: \"info_hash\" is missing");
-  if (deps_.forward) {
-    KR_CO_TRY(const bool forwarded, co_await deps_.forward(exchange, parsed.digest, body));
-    if (forwarded) co_return Result<>{};
-  }
-  const bool ours = !exchange.request().headers.first(kOursHeader).empty();
   const bool complete = parsed.peer.complete;
   KR_CO_TRY(auto capability, co_await grant(exchange.request(), parsed));
   std::vector<std::string> growing_at;
@@ -82,35 +72,29 @@ net::Task<> Handlers::announce(http::Exchange& exchange, bool infohash_in_path) 
     KR_CO_TRY(auto described, co_await deps_.metainfo->describe(*permit, parsed.digest, {.known = HashQuery::kNone}));
     growing_at = std::move(described.nodes);
   }
-  KR_CO_TRY(auto chosen, co_await handout(*parsed.infohash, parsed.digest, std::move(parsed.peer), ours, std::move(growing_at)));
+  KR_CO_TRY(auto chosen, co_await handout(*parsed.infohash, parsed.digest, std::move(parsed.peer), sender.is_ours, std::move(growing_at)));
   auto json = announce_json(complete || chosen.empty() ? nullptr : &chosen, deps_.announce_interval, nullptr, capability);
   co_return co_await api::reply_text(exchange, std::move(json));
 }
 
-net::Task<> Handlers::announce_digest(http::Exchange& exchange) {
-  KR_CO_TRY(const auto body, co_await exchange.read_all(kAnnounceBytesMax));
-  KR_CO_TRY(auto parsed, parse_digest_announce(body));
-  KR_CO_TRY(const auto permit, content::Permit::for_request(exchange.request(), parsed.ns));
-  if (deps_.forward) {
-    KR_CO_TRY(const bool forwarded, co_await deps_.forward(exchange, parsed.digest, body));
-    if (forwarded) co_return Result<>{};
-  }
-  KR_CO_TRY(const auto found, co_await deps_.metainfo->metainfo(permit, parsed.digest));
+net::Task<> Handlers::announce_digest(http::Exchange& exchange, api::DigestAnnounce message) {
+  KR_CO_TRY(const auto permit, content::Permit::for_request(exchange.request(), message.ns));
+  KR_CO_TRY(const auto found, co_await deps_.metainfo->metainfo(permit, message.digest));
   const auto& metainfo = *found;
-  const bool complete = parsed.peer.complete;
-  KR_CO_TRY(auto capability, co_await grant(exchange.request(), {parsed.digest, metainfo.infohash, parsed.peer, parsed.ns, parsed.wants_capability}));
-  KR_CO_TRY(auto chosen, co_await handout(metainfo.infohash, parsed.digest, std::move(parsed.peer), true, {}));
+  const PeerInfo& peer = message.peer.info;
+  const bool complete = peer.complete;
+  KR_CO_TRY(auto capability, co_await grant(exchange.request(), {message.digest, metainfo.infohash, peer, message.ns, message.capability}));
+  KR_CO_TRY(auto chosen, co_await handout(metainfo.infohash, message.digest, peer, true, {}));
   auto json = announce_json(complete || chosen.empty() ? nullptr : &chosen, deps_.announce_interval, &metainfo.json, capability);
   http::Headers headers{{"Content-Type", "application/json"}};
   co_return co_await exchange.reply(200, std::move(headers), std::move(json));
 }
 
-net::Task<> Handlers::describe(http::Exchange& exchange, content::Permit permit, Digest digest, std::string known) {
-  HashQuery query{.waits = exchange.request().query("wait") == "true"};
-  const auto [end, ec] = std::from_chars(known.data(), known.data() + known.size(), query.known);
-  if (ec != std::errc() || end != known.data() + known.size()) co_return fail(Code::kInvalidArgument, "hashes must be a number of pieces");
+net::Task<> Handlers::describe(http::Exchange& exchange, content::Permit permit, api::MetaInfoQuery request) {
+  const Digest digest = request.digest.value;
+  const HashQuery query{.known = request.hashes.value_or(0), .waits = request.wait};
   const auto described = co_await deps_.metainfo->describe(permit, digest, query);
-  if (described && described->info.growth && exchange.request().query("stream") == "true")
+  if (described && described->info.growth && request.stream)
     co_return co_await blobs::stream_hashes(exchange, described->info, std::bind_front(&Handlers::poll, this, permit, digest));
   if (described) co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, described->info.json());
   // The backend has failed, so the downloader need not try other nodes.
@@ -124,13 +108,11 @@ net::Task<TorrentInfo> Handlers::poll(content::Permit permit, Digest digest, Has
   co_return std::move(described.info);
 }
 
-net::Task<> Handlers::metainfo(http::Exchange& exchange) {
-  KR_CO_TRY(const auto ns, Namespace::parse(exchange.param(0)));
-  const auto digest = Digest::parse(exchange.param(1));
-  if (!digest) co_return fail(Code::kInvalidArgument, "parse digest: {}", digest.error().detail);
+net::Task<> Handlers::metainfo(http::Exchange& exchange, api::MetaInfoQuery query) {
+  KR_CO_TRY(const auto ns, Namespace::parse(query.ns));
   KR_CO_TRY(const auto permit, content::Permit::for_request(exchange.request(), ns));
-  if (const auto known = exchange.request().query("hashes")) co_return co_await describe(exchange, permit, *digest, *known);
-  const auto found = co_await deps_.metainfo->metainfo(permit, *digest);
+  if (query.hashes) co_return co_await describe(exchange, permit, std::move(query));
+  const auto found = co_await deps_.metainfo->metainfo(permit, query.digest.value);
   if (found) {
     http::Headers headers{{"Content-Type", "application/json"}};
     co_return co_await exchange.reply(200, std::move(headers), (*found)->json);
@@ -147,7 +129,7 @@ net::Task<> Handlers::metainfo(http::Exchange& exchange) {
 void add_routes(http::Router& router, Deps deps) {
   add_batch_routes(router, deps);
   const api::Binder serve(router, std::make_shared<Handlers>(std::move(deps)));
-  serve(api::kTracker.announce_v1, &Handlers::announce_v1);
+  serve(api::kTracker.announce_v1, &Handlers::announce);
   serve(api::kTracker.announce_digest, &Handlers::announce_digest);
   serve(api::kTracker.announce_v2, &Handlers::announce_v2);
   serve(api::kTracker.metainfo, &Handlers::metainfo);

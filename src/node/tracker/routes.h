@@ -1,13 +1,7 @@
 #pragma once
-// The tracker of a node: stock's announce and metainfo (facts §1.5), and one announce of our own that saves agents a
-// round trip. Answered from memory, with or without a quorum; the log hears of it with the next tick.
-//
-//   GET  /announce, POST /announce/{infohash}         stock's v1 and v2
-//   POST /announce      {"namespace","digest","peer":{..},"complete"?}  ->
-//   {"peers":[..]|null,"interval":<ns>,"metainfo":{"Info":..}} GET  /namespace/{ns}/blobs/{digest}/metainfo
-//
-// Where the cluster asks who comes, an announce that is to be answered with peers says which repository is pulled, and
-// may ask for a capability (grants.h): {..,"namespace":"..","capability":true} -> {..,"capability":".."}.
+// The tracker of a node: Uber Kraken's announce and metainfo, and one announce of our own that saves agents a round
+// trip. It answers from memory, with or without a quorum; the log hears of it with the next tick. The messages are in
+// src/api/messages/tracker.h.
 //
 // Whoever uses POST /announce or sends `Kraken-Swarm: 1` is one of ours and gets the handout of swarm.md §4.3: one
 // holder first (another one every two seconds, so that a dead one delays nobody for long), then a random choice of
@@ -29,15 +23,12 @@
 #include "src/node/tracker/peer_index.h"
 
 namespace kraken::http {
-class Exchange;
 class Router;
 }  // namespace kraken::http
 
 namespace kraken::tracker {
 
 class Grants;
-
-inline constexpr const char* kOursHeader = "Kraken-Swarm";
 
 /// Who surely has a blob: the P2P address (15001) and peer id of each live node that holds it.
 class HolderDirectory {
@@ -86,9 +77,6 @@ struct Deps {
   std::size_t announce_limit = 50;
   Duration announce_interval = std::chrono::seconds(3);
   Policy policy = Policy::kCompleteness;
-  /// Sends an announce, whose body was read already, to the node that must answer it, and its answer to the client;
-  /// false: it is ours to answer. At most one hop. Empty: always ours (every node is a voter of every shard).
-  std::function<net::Task<bool>(http::Exchange&, Digest, std::string body)> forward;
   Grants* grants = nullptr;  // null: whoever asks gets peers
 };
 

@@ -3,10 +3,10 @@
 // Threads: any loop.
 
 #include <memory>
-#include <nlohmann/json_fwd.hpp>
 #include <string>
 
-#include "http/route.h"
+#include "src/api/messages/join.h"
+#include "src/api/route.h"
 #include "src/core/join_token.h"
 #include "src/net/dial.h"
 #include "src/net/task.h"
@@ -18,9 +18,6 @@ class FilePool;
 
 namespace kraken::access {
 
-/// A node has a thousand agents wait for twenty seconds.
-inline constexpr Duration kJoinTryMax = std::chrono::seconds(40);
-
 /// The CA that a server claims to belong to. It proves nothing until its fingerprint is confirmed.
 struct ShownAuthority {
   std::string server;  // HOST:PORT
@@ -30,13 +27,24 @@ struct ShownAuthority {
 };
 
 /// Sends no secret, and accepts any certificate.
-net::Task<ShownAuthority> ask_for_authority(net::FilePool& pool, net::HostPort node, http::Route route);
+net::Task<ShownAuthority> ask_for_authority(net::FilePool& pool, net::HostPort node,
+                                            api::Typed<void, api::Authority> route);
 
 /// kDenied if the token is another cluster's.
 Result<> check_against_token(const ShownAuthority& shown, const JoinToken& token);
 
-/// A POST of `body`, or without one a GET, on a connection of its own. The response is a JSON object.
-net::Task<nlohmann::json> ask_to_join(net::FilePool& pool, net::HostPort node, http::Route route,
-                                      std::shared_ptr<const net::TlsClient> tls, std::string body = {});
+/// Sends the request on a connection of its own. Only a 200 is a success.
+net::Task<http::Answer> send_to_join(net::FilePool& pool, net::HostPort node, api::Request request,
+                                     std::shared_ptr<const net::TlsClient> tls);
+std::unexpected<Error> not_a_node(const net::HostPort& node);
+
+template <class T>
+net::Task<T> ask_to_join(net::FilePool& pool, net::HostPort node, api::Call<T> call,
+                         std::shared_ptr<const net::TlsClient> tls) {
+  KR_CO_TRY(http::Answer answer, co_await send_to_join(pool, node, std::move(call), std::move(tls)));
+  auto message = api::read_response<T>(std::move(answer), node.host);
+  if (!message) co_return access::not_a_node(node);
+  co_return message;
+}
 
 }  // namespace kraken::access

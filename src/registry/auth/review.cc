@@ -2,118 +2,114 @@
 
 #include <algorithm>
 #include <array>
-#include <nlohmann/json.hpp>
 
-#include "src/node/access/decision.h"
+#include "src/registry/auth/rules.h"
 #include "src/registry/oci/answers.h"
 
 namespace kraken::access {
 namespace {
 
-using nlohmann::json;
+using http::Action;
 using Who = http::Need::Who;
 
 constexpr std::array kReviewedHeaders{"Authorization", "Host", "Accept"};
-using NamedNeed = std::pair<Who, std::string_view>;
-constexpr std::array<NamedNeed, 5> kNeeds{{{Who::kAnybody, "none"},
-                                           {Who::kLogin, "token"},
-                                           {Who::kMonitor, "monitor"},
-                                           {Who::kRight, "repository"},
-                                           {Who::kNode, "admin"}}};
 
-/// Anything unknown requires an administrator.
-const NamedNeed& find_need(const auto& value, auto member) {
-  return *std::ranges::find(kNeeds.begin(), kNeeds.end() - 1, value, member);
+template <class Value>
+using Named = std::pair<Value, std::string_view>;
+
+// The last entry of each table stands for all that it lacks, and is the strictest.
+constexpr std::array<Named<Who>, 5> kNeeds{{{Who::kAnybody, "none"},
+                                            {Who::kLogin, "token"},
+                                            {Who::kMonitor, "monitor"},
+                                            {Who::kRight, "repository"},
+                                            {Who::kNode, "admin"}}};
+constexpr std::array<Named<Action>, 9> kActions{{{Action::kLogIn, "log_in"},
+                                                 {Action::kShow, "show"},
+                                                 {Action::kListRepositories, "list_repositories"},
+                                                 {Action::kListReferrers, "list_referrers"},
+                                                 {Action::kReadManifest, "read_manifest"},
+                                                 {Action::kReadBlob, "read_blob"},
+                                                 {Action::kPrefetch, "prefetch"},
+                                                 {Action::kDeleteBlob, "delete_blob"},
+                                                 {Action::kAdminister, "administer"}}};
+constexpr std::array<Named<http::Api>, 3> kApis{
+    {{http::Api::kOci, "oci"}, {http::Api::kHub, "hub"}, {http::Api::kUber, "uber"}}};
+
+template <class Value, std::size_t kSize>
+std::string wire_name(const std::array<Named<Value>, kSize>& table, Value value) {
+  return std::string(std::ranges::find(table.begin(), table.end() - 1, value, &Named<Value>::first)->second);
 }
 
-/// Agents send a route's need. Its API and action must be inferred, since the agent may run another release.
-http::Route route_of(const json& review) {
-  const std::string path = review.value("path", "");
+template <class Value, std::size_t kSize>
+Value value_named(const std::array<Named<Value>, kSize>& table, std::string_view name) {
+  return std::ranges::find(table.begin(), table.end() - 1, name, &Named<Value>::second)->first;
+}
+
+http::Route route_of(const api::AccessReview& review) {
   http::Route route = http::kNoRoute;
-  route.need = {.who = find_need(review.value("need", ""), &NamedNeed::second).first,
-                .verb = verb_of(review.value("verb", "")).value_or(http::Verb::kAdmin)};
-  route.action = route.need.who == Who::kRight ? http::Action::kShow : http::Action::kAdminister;
-  if (path.starts_with("/v2/_catalog")) route.action = http::Action::kListRepositories;
-  if (registry::is_registry_path(path)) route.api = http::Api::kOci;
+  route.need = {.who = value_named(kNeeds, review.need), .verb = verb_of(review.verb).value_or(http::Verb::kAdmin)};
+  route.action = value_named(kActions, review.action);
+  route.api = value_named(kApis, review.api);
+  if (!review.action.empty()) return route;
+  // The agent has sent only the route's need.
+  if (route.need.who == Who::kRight) route.action = Action::kShow;
+  if (review.path.starts_with("/v2/_catalog")) route.action = Action::kListRepositories;
+  if (registry::is_registry_path(review.path)) route.api = http::Api::kOci;
   return route;
 }
 
-std::string serialized(const json& value) { return value.dump(-1, ' ', false, json::error_handler_t::replace); }
-
 }  // namespace
 
-std::string Review::encode() const {
-  json headers = json::object();
+api::AccessReview Review::message() const {
+  api::AccessReview review{.action = wire_name(kActions, head.route.action),
+                           .api = wire_name(kApis, head.route.api),
+                           .need = wire_name(kNeeds, head.route.need.who),
+                           .verb = std::string(name_of(head.route.need.verb)),
+                           .address = head.remote_address,
+                           .method = head.method_name,
+                           .path = head.path,
+                           .query = head.query_string,
+                           .repository = head.repository,
+                           .certificate = certificate,
+                           .form = form,
+                           .local = is_local,
+                           .secure = head.way.is_secure};
   for (const char* name : kReviewedHeaders)
-    if (head.headers.has(name)) headers[name] = head.headers.first(name);
-  json review{{"method", head.method_name},
-              {"path", head.path},
-              {"query", head.query_string},
-              {"address", head.remote_address},
-              {"headers", std::move(headers)},
-              {"need", find_need(head.route.need.who, &NamedNeed::first).second},
-              {"verb", name_of(head.route.need.verb)},
-              {"repository", head.repository},
-              {"secure", head.way.is_secure},
-              {"certificate", certificate},
-              {"form", form}};
-  if (is_local) review["local"] = true;
-  return serialized(review);
+    if (head.headers.has(name)) review.header_lines[name] = head.headers.first(name);
+  return review;
 }
 
-Result<Review> Review::decode(std::string_view text) try {
-  const json in = json::parse(text);
-  Review out{.head = {}, .certificate = in.value("certificate", ""), .form = in.value("form", "")};
-  out.is_local = in.value("local", false);
-  out.head.method_name = in.value("method", "");
-  out.head.method = http::method_of(out.head.method_name);
-  out.head.path = in.value("path", "");
-  out.head.route = route_of(in);
-  out.head.way.is_secure = in.value("secure", false);
-  out.head.query_string = in.value("query", "");
-  out.head.remote_address = in.value("address", "");
-  out.head.repository = in.value("repository", "");
+Review Review::of(api::AccessReview message) {
+  Review review{.head = {},
+                .certificate = std::move(message.certificate),
+                .form = std::move(message.form),
+                .is_local = message.local};
+  http::RequestHead& request = review.head;
+  request.route = route_of(message);
+  request.method = http::method_of(message.method);
+  request.method_name = std::move(message.method);
+  request.path = std::move(message.path);
+  request.query_string = std::move(message.query);
+  request.remote_address = std::move(message.address);
+  request.repository = std::move(message.repository);
+  request.way.is_secure = message.secure;
   for (const char* name : kReviewedHeaders)
-    if (in.at("headers").contains(name)) out.head.headers.set(name, in.at("headers").value(name, ""));
-  return out;
-} catch (const json::exception&) {
-  return fail(Code::kInvalidArgument, "malformed access review");
+    if (auto line = message.header_lines.extract(name)) request.headers.set(name, std::move(line.mapped()));
+  return review;
 }
 
-std::string ReviewResult::encode() const {
-  if (!response) return serialized({{"allowed", true}, {"listable", listable}});
-  json headers = json::object();
-  for (const http::Header& header : response->headers.all()) headers[header.name] = header.value;
-  return serialized(
-      {{"allowed", false}, {"status", response->status}, {"headers", std::move(headers)}, {"body", response->body}});
+api::AccessVerdict ReviewResult::message() const {
+  if (!response) return {.allowed = true, .listable = listable};
+  api::AccessVerdict verdict{.allowed = false, .status = response->status, .text = response->body};
+  for (const http::Header& header : response->headers.all()) verdict.header_lines[header.name] = header.value;
+  return verdict;
 }
 
-Result<ReviewResult> ReviewResult::decode(std::string_view text) try {
-  const json in = json::parse(text);
-  if (in.at("allowed").get<bool>()) return ReviewResult{.listable = in.at("listable").get<std::vector<std::string>>()};
-  if (!in.at("status").is_number_integer()) return fail(Code::kInvalidArgument, "malformed access review status");
-  http::Answer answer{.status = in.at("status").get<int>(), .headers = {}, .body = in.value("body", "")};
-  for (const auto& header : in.at("headers").items())
-    answer.headers.add(header.key(), header.value().get<std::string>());
-  return ReviewResult{.response = std::move(answer)};
-} catch (const json::exception&) {
-  return fail(Code::kInvalidArgument, "malformed access review result");
-}
-
-std::string TrustUpdate::encode() const {
-  return serialized({{"keys", revocations.keys}, {"names", revocations.names}, {"nodes", nodes}});
-}
-
-Result<TrustUpdate> TrustUpdate::decode(std::string_view text) try {
-  const json in = json::parse(text);
-  TrustUpdate out;
-  in.at("keys").get_to(out.revocations.keys);
-  in.at("nodes").get_to(out.nodes);
-  for (const auto& name : in.at("names").items())
-    out.revocations.names[name.key()] = name.value().is_number_integer() ? name.value().get<std::int64_t>() : INT64_MAX;
-  return out;
-} catch (const json::exception&) {
-  return fail(Code::kInvalidArgument, "malformed revocation list");
+ReviewResult ReviewResult::of(api::AccessVerdict message) {
+  if (message.allowed) return {.listable = std::move(message.listable)};
+  http::Answer answer{.status = message.status, .headers = {}, .body = std::move(message.text)};
+  for (const auto& [name, value] : message.header_lines) answer.headers.add(name, value);
+  return {.response = std::move(answer)};
 }
 
 }  // namespace kraken::access

@@ -1,7 +1,6 @@
 #pragma once
 // What agents and nodes exchange about access. Agents hold no users or rules: like the kubelet with a
-// SubjectAccessReview, they ask a node about each request. Messages are JSON, unknown fields are ignored, and `decode`
-// fails with kInvalidArgument. Threads: plain values.
+// SubjectAccessReview, they ask a node about each request. Threads: plain values.
 
 #include <optional>
 #include <set>
@@ -9,6 +8,7 @@
 #include <vector>
 
 #include "http/headers.h"
+#include "src/api/messages/access.h"
 #include "src/net/trust.h"
 
 namespace kraken::access {
@@ -20,25 +20,28 @@ struct Review {
   std::string form = {};         // the body of POST /token
   bool is_local = false;         // from an account of the agent's host, which may pull from public upstreams
 
-  std::string encode() const;
-  static Result<Review> decode(std::string_view text);
+  api::AccessReview message() const;
+  static Review of(api::AccessReview message);
 };
 
 struct ReviewResult {
   std::optional<http::Answer> response = std::nullopt;  // a denial or a token; none: the agent serves the request
   std::vector<std::string> listable = {};               // for the catalog: repository patterns
 
-  std::string encode() const;
-  static Result<ReviewResult> decode(std::string_view text);
+  api::AccessVerdict message() const;
+  static ReviewResult of(api::AccessVerdict message);
 };
 
 /// POST /access/trust: the request is the SHA-256 of the agent's copy, and the response is empty if that is current.
 struct TrustUpdate {
   net::Revocations revocations;
   std::set<std::string> nodes;
-
-  std::string encode() const;
-  static Result<TrustUpdate> decode(std::string_view text);
+  /// The order matters, because nodes and agents compare checksums of the text.
+  void fields(this auto& s, auto each) {
+    each("keys", s.revocations.keys, Presence::kRequired);
+    each("names", s.revocations.names, Presence::kRequired);
+    KR_REQUIRED(nodes)
+  }
 };
 
 }  // namespace kraken::access

@@ -27,7 +27,8 @@ class TrustList {
     TrustUpdate all;
     bool more = false;
   };
-  Result<Merged> merge(std::string_view changes) const;
+  /// Applies such a response.
+  Result<Merged> merge(std::string_view text) const;
 
  private:
   std::string text_, version_, checksums_;

@@ -24,9 +24,9 @@ net::Task<Digest> Handlers::content_of(DigestName name) {
   co_return co_await interfaces_.aliases->find(std::move(name));
 }
 
-net::Task<> Handlers::get_digest(http::Exchange& exchange) {
+net::Task<> Handlers::get_digest(http::Exchange& exchange, api::ByDigest query) {
   http::Answer refusal;
-  const auto name = parse_digest(exchange.param(0), refusal);
+  const auto name = parse_digest(query.digest, refusal);
   if (!name) co_return co_await send(exchange, std::move(refusal));
   auto content = co_await content_of(*name);
   if (const auto& permits = exchange.request().permits;

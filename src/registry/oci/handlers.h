@@ -8,6 +8,8 @@
 
 #include "http/exchange.h"
 #include "http/range.h"
+#include "src/api/messages/names.h"
+#include "src/api/route.h"
 #include "src/registry/oci/answers.h"
 #include "src/registry/oci/registry.h"
 
@@ -37,8 +39,8 @@ class Handlers {
   net::Task<> delete_manifest(http::Exchange& exchange, Repository repository, Reference reference);
   net::Task<> version(http::Exchange& exchange);  // GET /v2/
   net::Task<> list_referrers(http::Exchange& exchange, Repository repository, DigestName subject);  // HEAD too
-  net::Task<> get_digest(http::Exchange& exchange);  // capture: the name
-  net::Task<> get_mirror(http::Exchange& exchange);  // capture: the repository
+  net::Task<> get_digest(http::Exchange& exchange, api::ByDigest query);
+  net::Task<> get_mirror(http::Exchange& exchange, api::MirrorQuery query);
   net::Task<> list_tags(http::Exchange& exchange, Repository repository);
   net::Task<> catalog(http::Exchange& exchange);
 

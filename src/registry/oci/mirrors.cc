@@ -5,10 +5,8 @@
 
 namespace kraken::registry {
 
-net::Task<> Handlers::get_mirror(http::Exchange& exchange) {
-  KR_CO_TRY(Repository repository, Repository::parse(exchange.param(0)));
-  const auto local =
-      co_await interfaces_.mirrors->find(exchange.request().query("ns").value_or(""), std::move(repository));
+net::Task<> Handlers::get_mirror(http::Exchange& exchange, api::MirrorQuery query) {
+  const auto local = co_await interfaces_.mirrors->find(std::move(query.ns), std::move(query.name));
   if (!local) co_return co_await send(exchange, answer_of(local.error(), kManifestErrors));
   co_return co_await exchange.reply(*local ? 200 : 204, base_headers(), local->value_or(Repository()).str());
 }

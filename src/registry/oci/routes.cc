@@ -2,6 +2,7 @@
 #include <nlohmann/json.hpp>
 
 #include "http/router.h"
+#include "src/api/binder.h"
 #include "src/api/uber.h"
 #include "src/registry/oci/endpoint.h"
 
@@ -133,8 +134,9 @@ void add_routes(http::Router& router, Interfaces interfaces, Mode mode) {
     add(kRegistry.delete_upload, &Handlers::delete_upload);
     add(kRegistry.put_manifest, &Handlers::put_manifest);
     add(kRegistry.delete_manifest, &Handlers::delete_manifest);
-    router.add(kBuildIndex.digest, std::bind_front(&Handlers::get_digest, handlers));
-    if (interfaces.mirrors != nullptr) router.add(kBuildIndex.mirror, std::bind_front(&Handlers::get_mirror, handlers));
+    const Binder serve(router, handlers);
+    serve(kBuildIndex.digest, &Handlers::get_digest);
+    if (interfaces.mirrors != nullptr) serve(kBuildIndex.mirror, &Handlers::get_mirror);
   }
 
   const http::Handler unknown = [endpoints](http::Exchange& exchange) { return unknown_path(exchange, *endpoints); };

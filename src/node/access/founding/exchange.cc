@@ -1,6 +1,5 @@
 #include "src/node/access/founding/exchange.h"
 
-#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "config/load.h"
@@ -9,7 +8,6 @@
 #include "src/api/registry.h"
 #include "src/base/log.h"
 #include "src/base/rng.h"
-#include "src/core/json_text.h"
 #include "src/net/file_pool.h"
 #include "src/registry/auth/join_client.h"
 
@@ -17,29 +15,22 @@ namespace kraken::access {
 namespace {
 
 constexpr std::size_t kClusterTokenBytesMin = 16;
-constexpr std::size_t kSeekerBytesMax = 4096;
 constexpr const char* kTokensDiffer =
     "cluster.token differs between the two nodes; set the same on all nodes, and restart those that had another";
 
-nlohmann::json offer_as_json(const KeysOffer& offer) {
-  nlohmann::json out = nlohmann::json::object();
-  out["had_authority"] = offer.had_authority;
-  if (offer.keys) {
-    out["ca"] = offer.keys->root.certificate;
-    out["ca_key"] = offer.keys->root.key;
-    out["agents_ca"] = offer.keys->agents.certificate;
-    out["agents_ca_key"] = offer.keys->agents.key;
-  }
-  return out;
+void add_offer(api::NodeKeys& answer, const KeysOffer& offer) {
+  answer.had_authority = offer.had_authority;
+  if (!offer.keys) return;
+  answer.ca = offer.keys->root.certificate;
+  answer.ca_key = offer.keys->root.key;
+  answer.agents_ca = offer.keys->agents.certificate;
+  answer.agents_ca_key = offer.keys->agents.key;
 }
 
-KeysOffer offer_in(const nlohmann::json& answer) {
-  // Only an explicit "no" lets the first node create a CA.
-  const auto had = answer.find("had_authority");
-  KeysOffer offer{.had_authority = had == answer.end() || !had->is_boolean() || had->get<bool>()};
-  if (answer.contains("ca"))
-    offer.keys = ClusterKeys{.root = {text_at(answer, "ca"), text_at(answer, "ca_key")},
-                             .agents = {text_at(answer, "agents_ca"), text_at(answer, "agents_ca_key")}};
+KeysOffer offer_in(const api::NodeKeys& answer) {
+  KeysOffer offer{.had_authority = answer.had_authority};
+  if (answer.ca)
+    offer.keys = ClusterKeys{.root = {*answer.ca, answer.ca_key}, .agents = {answer.agents_ca, answer.agents_ca_key}};
   return offer;
 }
 
@@ -69,8 +60,9 @@ KeysExchange::KeysExchange(const config::NodeConfig& config, std::string label,
 }
 
 void KeysExchange::add_routes(http::Router& router) {
-  router.add(api::kCredentials.node_authority, [this](http::Exchange& exchange) { return show_authority(exchange); });
-  router.add(api::kCredentials.join_node, [this](http::Exchange& exchange) { return offer(exchange); });
+  const api::Binder serve(router, this);
+  serve(api::kCredentials.node_authority, &KeysExchange::show_authority);
+  serve(api::kCredentials.join_node, &KeysExchange::offer);
 }
 
 Result<> KeysExchange::check_takes_part() const {
@@ -84,29 +76,24 @@ Result<> KeysExchange::check_takes_part() const {
       label_, kClusterTokenBytesMin);
 }
 
-net::Task<void> KeysExchange::show_authority(http::Exchange& exchange) const {
-  KR_CO_CHECK(check_takes_part());
-  KR_CO_TRY(const auto root, certificates_->root());
-  const nlohmann::json answer{{"authority", root.text}};
-  co_return co_await api::reply_json(exchange, answer.dump());
+Result<api::Authority> KeysExchange::show_authority() const {
+  KR_CHECK(check_takes_part());
+  KR_TRY(const auto root, certificates_->root());
+  return api::Authority{.authority = root.text};
 }
 
-net::Task<void> KeysExchange::offer(http::Exchange& exchange) {
+net::Task<api::NodeKeys> KeysExchange::offer(const http::RequestHead& head, api::NodeJoin body) {
   KR_CO_CHECK(check_takes_part());
-  const http::RequestHead& head = exchange.request();
-  KR_CO_TRY(const std::string text, co_await exchange.read_all(kSeekerBytesMax));
-  const auto body = nlohmann::json::parse(text, nullptr, false);
-  if (!body.is_object() || !head.way.has_tls)
-    co_return fail(Code::kInvalidArgument, "the request must be a JSON object, sent over TLS");
+  if (!head.way.has_tls) co_return fail(Code::kInvalidArgument, "the request must be a JSON object, sent over TLS");
   KR_CO_TRY(const auto root, certificates_->root());
-  const std::string seeker = text_at(body, "label");
-  const std::string request = seeker + "\n" + text_at(body, "nonce");
+  const std::string& seeker = body.label;
+  const std::string request = seeker + "\n" + body.nonce;
 
   const MonotonicTime now = system_clock().monotonic();
   if (const auto wait = guesses_.wait(head.remote_address, seeker, now); wait > wait.zero())
     co_return fail(Code::kOverloaded, "too many attempts with a wrong cluster.token from {}; try again in {} s",
                    head.remote_address, wait.count());
-  if (!equal_secrets(text_at(body, "proof"), token_->proof(SharedSecret::Side::kSeeker, root.fingerprint, request))) {
+  if (!equal_secrets(body.proof, token_->proof(SharedSecret::Side::kSeeker, root.fingerprint, request))) {
     guesses_.was_wrong(head.remote_address, seeker, now);
     log::warn("node.refused", "address={} label={:.64} error=\"{}\"", head.remote_address, seeker, kTokensDiffer);
     co_return fail(Code::kDenied, "{}", kTokensDiffer);
@@ -121,11 +108,11 @@ net::Task<void> KeysExchange::offer(http::Exchange& exchange) {
     KR_CO_CHECK(co_await head.audit->begin());
   }
   if (own.keys) log::info("tls.authority_given", "address={} label={:.64}", head.remote_address, seeker);
-  nlohmann::json answer = offer_as_json(own);
-  answer["label"] = label_;
-  answer["founder"] = founder_;
-  answer["proof"] = token_->proof(SharedSecret::Side::kHolder, root.fingerprint, request);
-  co_return co_await api::reply_json(exchange, answer.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+  api::NodeKeys answer{.label = label_,
+                       .founder = founder_,
+                       .proof = token_->proof(SharedSecret::Side::kHolder, root.fingerprint, request)};
+  add_offer(answer, own);
+  co_return answer;
 }
 
 net::Task<KeysOffer> KeysExchange::ask(net::HostPort node, std::string label) const {
@@ -133,19 +120,16 @@ net::Task<KeysOffer> KeysExchange::ask(net::HostPort node, std::string label) co
   KR_CO_TRY(const ShownAuthority shown, co_await ask_for_authority(pool_, node, api::kCredentials.node_authority));
   const std::string nonce = random_hex(16);
   const std::string request = label_ + "\n" + nonce;
-  const nlohmann::json body{{"label", label_},
-                            {"nonce", nonce},
-                            {"proof", token_->proof(SharedSecret::Side::kSeeker, shown.fingerprint, request)}};
-  KR_CO_TRY(const nlohmann::json answer,
-            co_await ask_to_join(pool_, node, api::kCredentials.join_node, shown.tls, body.dump()));
-  if (!equal_secrets(text_at(answer, "proof"), token_->proof(SharedSecret::Side::kHolder, shown.fingerprint, request)))
+  const api::NodeJoin body{label_, nonce, token_->proof(SharedSecret::Side::kSeeker, shown.fingerprint, request)};
+  KR_CO_TRY(const auto answer, co_await ask_to_join(pool_, node, api::kCredentials.join_node({}, body), shown.tls));
+  if (!equal_secrets(answer.proof, token_->proof(SharedSecret::Side::kHolder, shown.fingerprint, request)))
     co_return fail(Code::kDenied, "{} did not prove that it has cluster.token", shown.server);
-  if (const std::string found = text_at(answer, "label"); found != label)
-    co_return fail(Code::kDenied, "{} is {}; check the addresses in the hashstate", shown.server, found);
+  if (answer.label != label)
+    co_return fail(Code::kDenied, "{} is {}; check the addresses in the hashstate", shown.server, answer.label);
   // Or each of the two could create a CA.
-  if (const std::string founder = text_at(answer, "founder"); !answer.contains("ca") && founder != founder_)
-    co_return fail(Code::kInvalidArgument, "its first label is {}, not {}; give all nodes the same hashstate", founder,
-                   founder_);
+  if (!answer.ca && answer.founder != founder_)
+    co_return fail(Code::kInvalidArgument, "its first label is {}, not {}; give all nodes the same hashstate",
+                   answer.founder, founder_);
   co_return offer_in(answer);
 }
 

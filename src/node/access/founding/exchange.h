@@ -11,6 +11,7 @@
 #include <string>
 
 #include "http/router.h"
+#include "src/api/messages/join.h"
 #include "src/core/join_token.h"
 #include "src/net/certificates.h"
 #include "src/net/dial.h"
@@ -40,8 +41,8 @@ class KeysExchange {
 
  private:
   Result<> check_takes_part() const;
-  net::Task<void> show_authority(http::Exchange& exchange) const;
-  net::Task<void> offer(http::Exchange& exchange);
+  Result<api::Authority> show_authority() const;
+  net::Task<api::NodeKeys> offer(const http::RequestHead& head, api::NodeJoin body);
 
   const std::string label_;
   const std::string founder_;  // the first label, by this node's configuration

@@ -1,0 +1,27 @@
+#include "src/registry/auth/challenge.h"
+
+#include <algorithm>
+
+#include "src/base/printable.h"
+#include "src/registry/oci/answers.h"
+
+namespace kraken::access {
+
+std::string_view credentials(const http::Operation& head, std::string_view scheme) {
+  std::string_view text = head.headers.first("Authorization");
+  if (text.size() <= scheme.size() || text[scheme.size()] != ' ' ||
+      !http::equal_ignoring_case(text.substr(0, scheme.size()), scheme))
+    return {};
+  text.remove_prefix(scheme.size());
+  text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
+  return text;
+}
+
+http::Answer error_response(const http::Operation& operation, int status, std::string_view code,
+                            const std::string& message) {
+  if (operation.route.api == http::Api::kOci) return registry::refuse(status, code, printable(message));
+  return {
+      .status = status, .headers = {{"Content-Type", "text/plain; charset=utf-8"}}, .body = printable(message) + "\n"};
+}
+
+}  // namespace kraken::access
