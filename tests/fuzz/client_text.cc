@@ -50,8 +50,8 @@ void check_headers(std::string_view text) {
 void check_bodies(std::string_view text) {
   if (Manifest::parse(text, "")) require(is_json_object(text));
   if (const auto info = MetaInfo::parse(text)) require(MetaInfo::parse(info->json()).value() == *info);
-  ignore(tracker::parse_announce(text), tracker::parse_digest_announce(text), tracker::parse_seeds(text),
-         tracker::parse_lookup(text));
+  if (const auto announce = parse_message<api::Announce>(text)) ignore(tracker::announce_of(*announce));
+  ignore(parse_message<api::DigestAnnounce>(text), parse_message<api::Seeds>(text), parse_message<api::Lookup>(text));
 }
 
 }  // namespace

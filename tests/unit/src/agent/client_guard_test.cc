@@ -36,8 +36,9 @@ class ClientGuardTest : public ::testing::Test, registry::Aliases, registry::Mir
   }
 
   void hear(const char* response) {
-    EXPECT_TRUE(terms_.learn(response));
-    EXPECT_TRUE(peer_access_.learn(response));
+    const auto reply = parse_message<api::HeartbeatReply>(response).value();
+    EXPECT_TRUE(terms_.learn(reply));
+    EXPECT_TRUE(peer_access_.learn(reply));
   }
 
   void configure(std::vector<std::string> trusted_networks, bool has_certificate = true) {
@@ -79,16 +80,17 @@ class ClientGuardTest : public ::testing::Test, registry::Aliases, registry::Mir
 
   static net::Task<> review(http::Exchange& exchange) {
     KR_CO_TRY(const std::string body, co_await exchange.read_all(10'000));
-    KR_CO_TRY(const auto asked, access::Review::decode(body));
+    KR_CO_TRY(auto message, parse_message<api::AccessReview>(body));
+    const auto asked = access::Review::of(std::move(message));
     access::ReviewResult result;
     if (asked.is_local && asked.head.repository.starts_with("mirror/"))
-      co_return co_await exchange.reply(200, {}, result.encode());
+      co_return co_await exchange.reply(200, {}, message_text(result.message()));
     if (!asked.head.headers.first("Authorization").ends_with("alice")) {
       result.response.emplace().status = 401;
     } else if (!asked.head.repository.starts_with("team-a/")) {
       result.response.emplace().status = 403;
     }
-    co_return co_await exchange.reply(200, {}, result.encode());
+    co_return co_await exchange.reply(200, {}, message_text(result.message()));
   }
 
   net::Task<> review_secret(http::Exchange& exchange) {

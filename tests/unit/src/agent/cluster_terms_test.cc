@@ -8,6 +8,8 @@
 namespace kraken::agent {
 namespace {
 
+api::HeartbeatReply reply_of(std::string_view text) { return parse_message<api::HeartbeatReply>(text).value(); }
+
 class ClusterTermsTest : public ::testing::Test {
  protected:
   using Mode = p2p::Encryption::Mode;
@@ -26,7 +28,7 @@ TEST_F(ClusterTermsTest, BeforeAnyNodeHasSpokenTheClusterIsClosedAndEncrypted) {
   EXPECT_EQ(restarted().encryption("auto"), Mode::kRequired);
   ASSERT_TRUE(restarted().note_failure(Code::kDenied));
   EXPECT_EQ(restarted().encryption("auto"), Mode::kRequired);
-  ASSERT_TRUE(access_.learn("{}"));
+  ASSERT_TRUE(access_.learn(reply_of("{}")));
   EXPECT_EQ(restarted().encryption("auto"), Mode::kOff) << "it remembers a cluster without authentication";
 }
 
@@ -46,7 +48,7 @@ TEST_F(ClusterTermsTest, AreWhatTheNodesSaidLastAlsoAfterARestart) {
       {"{}", true, Mode::kOff},
   };
   for (const auto& row : rows) {
-    ASSERT_TRUE(restarted().learn(row.response));
+    ASSERT_TRUE(restarted().learn(reply_of(row.response)));
     const ClusterTerms terms = restarted();
     EXPECT_EQ(terms.is_open(), row.is_open) << row.response;
     EXPECT_EQ(terms.encryption("auto"), row.mode) << row.response;
@@ -58,10 +60,10 @@ TEST_F(ClusterTermsTest, AreWhatTheNodesSaidLastAlsoAfterARestart) {
 TEST_F(ClusterTermsTest, ATrackerWithoutHeartbeatsOpensOnlyAnAgentThatCanHaveNothingPrivate) {
   ASSERT_TRUE(restarted().note_failure(Code::kNotFound));
   EXPECT_FALSE(restarted().is_known()) << "it is enrolled";
-  ASSERT_TRUE(access_.learn(R"({"p2p":{"access":"on"}})"));
+  ASSERT_TRUE(access_.learn(reply_of(R"({"p2p":{"access":"on"}})")));
   ASSERT_TRUE(restarted().note_failure(Code::kNotFound));
   EXPECT_FALSE(restarted().is_known());
-  ASSERT_TRUE(access_.learn("{}"));
+  ASSERT_TRUE(access_.learn(reply_of("{}")));
   ASSERT_TRUE(restarted().note_failure(Code::kUnavailable));
   EXPECT_FALSE(restarted().is_known());
   ASSERT_TRUE(restarted().note_failure(Code::kNotFound));
@@ -69,8 +71,7 @@ TEST_F(ClusterTermsTest, ATrackerWithoutHeartbeatsOpensOnlyAnAgentThatCanHaveNot
 }
 
 TEST_F(ClusterTermsTest, ARefusalClosesTheAgentAndKeepsTheNames) {
-  ASSERT_TRUE(restarted().learn(R"({"open":true,"names":["registry.example"]})"));
-  EXPECT_FALSE(restarted().learn("OK"));
+  ASSERT_TRUE(restarted().learn(reply_of(R"({"open":true,"names":["registry.example"]})")));
   EXPECT_TRUE(restarted().is_open());
   ASSERT_TRUE(restarted().note_failure(Code::kDenied));
   names_.set_listed({});

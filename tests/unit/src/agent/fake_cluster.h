@@ -168,16 +168,16 @@ struct FakeCluster {
       std::scoped_lock lock(mutex);
       announced.push_back(body);
       const auto parsed = nlohmann::json::parse(body, nullptr, false);
-      const auto self = PeerInfo::from_json(parsed.at("peer"));
+      const auto self = parse_message<PeerInfo>(parsed.at("peer").dump());
       if (parsed.value("capability", false)) reply["capability"] = "granted for " + parsed.value("namespace", "");
       auto& known = peers[exchange.param(0)];
       if (self) known[self->peer_id] = *self;
       reply["peers"] = nlohmann::json::array();
       auto holder = origin.info(true);
       holder.origin = true;
-      if (origin_is_a_peer) reply["peers"].emplace_back(holder.json());
+      if (origin_is_a_peer) reply["peers"].emplace_back(nlohmann::json::parse(message_text(holder)));
       for (const auto& [id, peer] : known)
-        if (self && id != self->peer_id) reply["peers"].emplace_back(peer.json());
+        if (self && id != self->peer_id) reply["peers"].emplace_back(nlohmann::json::parse(message_text(peer)));
     }
     co_return co_await exchange.reply(200, {}, reply.dump());
   }

@@ -32,16 +32,15 @@ class KnownNodesTest : public ::testing::Test {
 
 TEST_F(KnownNodesTest, FollowTheRing) {
   KnownNodes nodes(config_);
-  ASSERT_TRUE(nodes.learn(R"({"nodes": ["a", "b", "c"]})"));
+  ASSERT_TRUE(nodes.learn({.nodes = {"a", "b", "c"}}));
   EXPECT_THAT(after_restart(), ElementsAre("b", "a", "c"));
-  ASSERT_TRUE(nodes.learn(R"({"nodes": ["c", "d"]})"));
-  for (const char* without_list : {"{}", "", R"({"nodes": "e"})", R"({"nodes": [1]})"})
-    ASSERT_TRUE(nodes.learn(without_list));
+  ASSERT_TRUE(nodes.learn({.nodes = std::vector<std::string>{"c", "d"}}));
+  ASSERT_TRUE(nodes.learn({}));
   EXPECT_THAT(after_restart(), ElementsAre("b", "c", "d"));
 }
 
 TEST_F(KnownNodesTest, AreDroppedWhenTheConfigurationNamesOtherHosts) {
-  ASSERT_TRUE(KnownNodes(config_).learn(R"({"nodes": ["a", "b"]})"));
+  ASSERT_TRUE(KnownNodes(config_).learn({.nodes = std::vector<std::string>{"a", "b"}}));
   config_.cluster.hosts = {"x"};
   EXPECT_THAT(after_restart(), ElementsAre("x"));
 }

@@ -23,21 +23,14 @@ TEST_F(PeerAccessTest, IsWhatTheNodesSaidLastAlsoAfterARestart) {
   PeerAccess access = open();
   EXPECT_FALSE(access.has_rights());
   EXPECT_FALSE(is_on(access));
-  ASSERT_TRUE(access.learn(R"({"p2p":{"access":"on"}})"));
+  ASSERT_TRUE(access.learn({.p2p = {.access = "on"}}));
   EXPECT_TRUE(access.has_rights() && is_on(access));
   EXPECT_TRUE(open().has_rights() && is_on(open()));
-  ASSERT_TRUE(access.learn(R"({"p2p":{"access":"off"}})"));
+  ASSERT_TRUE(access.learn({.p2p = {.access = "off"}}));
   EXPECT_TRUE(open().has_rights());
   EXPECT_FALSE(is_on(open()));
-  ASSERT_TRUE(access.learn("{}\n"));
+  ASSERT_TRUE(access.learn({}));
   EXPECT_FALSE(open().has_rights());
-}
-
-TEST_F(PeerAccessTest, NonsenseChangesNothing) {
-  PeerAccess access = open();
-  ASSERT_TRUE(access.learn(R"({"p2p":{"access":"on"}})"));
-  for (const char* nonsense : {"", "[]", "OK", "{"}) EXPECT_FALSE(access.learn(nonsense)) << nonsense;
-  EXPECT_TRUE(is_on(access));
 }
 
 TEST_F(PeerAccessTest, TheGraceBeginsOnceNoNodeHasAnsweredForAMinute) {

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 #include <nlohmann/json.hpp>
 
+#include "src/base/json_fields.h"
 #include "src/core/bitfield.h"
 
 namespace kraken {
@@ -15,26 +16,26 @@ TEST(PeerId, AddressHashGolden) {
 
 TEST(PeerInfo, JsonIsStocksByteForByte) {
   const PeerInfo peer{.peer_id = peer_id_of_address("10.0.0.1", 16001), .ip = "10.0.0.1", .port = 16001, .origin = false, .complete = false};
-  EXPECT_EQ(peer.json().dump(),
+  EXPECT_EQ(message_text(peer),
             R"({"peer_id":[152,194,177,22,78,124,152,137,5,121,65,255,252,170,103,164,95,85,1,186],"ip":"10.0.0.1",)"
             R"("port":16001,"origin":false,"complete":false})");
-  const auto parsed = PeerInfo::from_json(nlohmann::json::parse(peer.json().dump()));
+  const auto parsed = parse_message<PeerInfo>(message_text(peer));
   ASSERT_TRUE(parsed);
   EXPECT_EQ(*parsed, peer);
 }
 
 TEST(PeerInfo, RefusesHostileJson) {
   for (const char* text : {"null", "[]", "{}", R"({"peer_id":[1],"ip":"x","port":1})", R"({"peer_id":"x","ip":"x","port":1})"}) {
-    EXPECT_FALSE(PeerInfo::from_json(nlohmann::json::parse(text))) << text;
+    EXPECT_FALSE(parse_message<PeerInfo>(text)) << text;
   }
-  nlohmann::json peer = nlohmann::json::parse(PeerInfo{.peer_id = {}, .ip = "a", .port = 1}.json().dump());
+  nlohmann::json peer = nlohmann::json::parse(message_text(PeerInfo{.peer_id = {}, .ip = "a", .port = 1}));
   peer["port"] = 65536;
-  EXPECT_FALSE(PeerInfo::from_json(peer));
+  EXPECT_FALSE(parse_message<PeerInfo>(peer.dump()));
   peer["port"] = -1;
-  EXPECT_FALSE(PeerInfo::from_json(peer));
+  EXPECT_FALSE(parse_message<PeerInfo>(peer.dump()));
   peer["port"] = 1;
   peer["peer_id"][3] = 256;
-  EXPECT_FALSE(PeerInfo::from_json(peer));
+  EXPECT_FALSE(parse_message<PeerInfo>(peer.dump()));
 }
 
 struct BitGolden {

@@ -12,6 +12,13 @@ namespace {
 
 using testing::ElementsAre;
 
+/// As the server reads it.
+Result<std::string> hear_text(Agents& agents, std::string_view body) {
+  const auto report = parse_message<api::Heartbeat>(body);
+  if (!report) return std::unexpected(report.error().as(Code::kInvalidArgument));
+  return agents.hear(*report);
+}
+
 std::vector<std::string> names(const Agents& agents) {
   std::vector<std::string> out;
   for (const Agents::Agent& agent : agents.list())
@@ -21,21 +28,21 @@ std::vector<std::string> names(const Agents& agents) {
 
 TEST(Agents, AreListedByNameUntilTheyLeave) {
   Agents agents;
-  ASSERT_TRUE(agents.hear(R"({"name": "vm-2", "address": "10.0.0.2"})"));
-  ASSERT_TRUE(agents.hear(R"({"name": "vm-1", "address": "10.0.0.1", "problem": "no node answers"})"));
-  ASSERT_TRUE(agents.hear(R"({"name": "vm-1", "address": "10.0.0.9"})"));
+  ASSERT_TRUE(hear_text(agents, R"({"name": "vm-2", "address": "10.0.0.2"})"));
+  ASSERT_TRUE(hear_text(agents, R"({"name": "vm-1", "address": "10.0.0.1", "problem": "no node answers"})"));
+  ASSERT_TRUE(hear_text(agents, R"({"name": "vm-1", "address": "10.0.0.9"})"));
   EXPECT_THAT(names(agents), ElementsAre("vm-1 10.0.0.1 no node answers", "vm-1 10.0.0.9 ", "vm-2 10.0.0.2 "));
-  ASSERT_TRUE(agents.hear(R"({"name": "vm-1", "address": "10.0.0.1"})"));
-  ASSERT_TRUE(agents.hear(R"({"name": "vm-2", "address": "10.0.0.2", "leaves": true})"));
+  ASSERT_TRUE(hear_text(agents, R"({"name": "vm-1", "address": "10.0.0.1"})"));
+  ASSERT_TRUE(hear_text(agents, R"({"name": "vm-2", "address": "10.0.0.2", "leaves": true})"));
   EXPECT_THAT(names(agents), ElementsAre("vm-1 10.0.0.1 ", "vm-1 10.0.0.9 "));
 }
 
 TEST(Agents, AreForgottenWhenTheySayNothingMore) {
   kraken::test::SteppedClock clock;
   Agents agents(clock);
-  ASSERT_TRUE(agents.hear(R"({"name": "a", "address": "x"})"));
+  ASSERT_TRUE(hear_text(agents, R"({"name": "a", "address": "x"})"));
   clock.advance(Agents::kForgotten);
-  ASSERT_TRUE(agents.hear(R"({"name": "b", "address": "x"})"));
+  ASSERT_TRUE(hear_text(agents, R"({"name": "b", "address": "x"})"));
   EXPECT_THAT(names(agents), ElementsAre("a x ", "b x "));
   clock.advance(std::chrono::seconds(1));
   EXPECT_THAT(names(agents), ElementsAre("b x "));
@@ -47,9 +54,9 @@ TEST(Agents, TakeOnlyWhatIsText) {
   for (const char* bad :
        {"", "[]", "{", R"({"name": "a"})", R"({"name": "", "address": "x"})", R"({"name": 1, "address": "x"})",
         R"({"name": "\u001b[2J", "address": "x"})", R"({"name": "a\n", "address": "x"})"})
-    EXPECT_EQ(Code::kInvalidArgument, agents.hear(bad).error().code) << bad;
-  EXPECT_FALSE(agents.hear(R"({"address": "x", "name": ")" + std::string(Agents::kNameBytes + 1, 'a') + R"("})"));
-  ASSERT_TRUE(agents.hear(R"({"name": "a", "address": "x", "problem": "one\n\u001b]two\u00e9"})"));
+    EXPECT_EQ(Code::kInvalidArgument, hear_text(agents, bad).error().code) << bad;
+  EXPECT_FALSE(hear_text(agents, R"({"address": "x", "name": ")" + std::string(Agents::kNameBytes + 1, 'a') + R"("})"));
+  ASSERT_TRUE(hear_text(agents, R"({"name": "a", "address": "x", "problem": "one\n\u001b]two\u00e9"})"));
   EXPECT_THAT(names(agents), ElementsAre("a x one  ]two  "));
 }
 
@@ -57,7 +64,7 @@ TEST(Agents, AreBounded) {
   kraken::test::SteppedClock clock;
   Agents agents(clock);
   const auto hear = [&](std::size_t number) {
-    return agents.hear(R"({"address": "x", "name": ")" + std::to_string(number) + R"("})");
+    return hear_text(agents, R"({"address": "x", "name": ")" + std::to_string(number) + R"("})");
   };
   for (std::size_t i = 0; i < Agents::kMost; ++i) ASSERT_TRUE(hear(i));
   EXPECT_EQ(Code::kOverloaded, hear(Agents::kMost).error().code);

@@ -11,12 +11,19 @@ namespace {
 
 using nlohmann::json;
 
+/// As the server reads it.
+Result<Announce> parse_announce(std::string_view body) {
+  auto message = parse_message<api::Announce>(body);
+  if (!message) return std::unexpected(message.error().as(Code::kInvalidArgument));
+  return announce_of(*std::move(message));
+}
+
 json good() {
   json body;
   body["name"] = std::string(64, 'a');
   body["digest"] = "sha256:" + std::string(64, 'b');
-  body["info_hash"] = InfoHash().json();
-  body["peer"] = peer_of(1).json();
+  body["info_hash"] = InfoHash().wire();
+  body["peer"] = json_of(peer_of(1));
   return body;
 }
 
@@ -84,6 +91,7 @@ TEST(AnnounceJson, IsWhatStockWrites) {
             "\"ip\":\"127.0.0.1\",\"port\":15042,\"origin\":true,\"complete\":true},"
             "{\"peer_id\":[0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0],\"ip\":\"host\",\"port\":1,\"origin\":false,"
             "\"complete\":false}],\"interval\":3000000000}\n");
+  EXPECT_EQ(parse_message<api::AnnounceReply>(text).value().peers.at(0).value, peers[0]);
   EXPECT_EQ(announce_json(nullptr, std::chrono::seconds(3), nullptr), "{\"peers\":null,\"interval\":3000000000}\n");
 }
 

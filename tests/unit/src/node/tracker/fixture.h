@@ -13,6 +13,8 @@
 
 namespace kraken::tracker::test {
 
+inline nlohmann::json json_of(const PeerInfo& peer) { return nlohmann::json::parse(message_text(peer)); }
+
 /// A peer whose id and address follow from a number.
 inline PeerInfo peer_of(int number, bool complete = false) {
   PeerId::Raw raw{};
@@ -78,8 +80,8 @@ class TrackerTest : public ::testing::Test {
     nlohmann::json body;
     body["name"] = digest.hex();
     body["digest"] = digest.str();
-    body["info_hash"] = infohash.json();
-    body["peer"] = peer.json();
+    body["info_hash"] = infohash.wire();
+    body["peer"] = json_of(peer);
     return body.dump();
   }
   nlohmann::json announce(const Digest& digest, const PeerInfo& peer, http::Headers headers = {}) {

@@ -35,20 +35,20 @@ TEST_F(Tracker, StocksAgentsGetSeedersThenHoldersThenLeechers) {
 TEST_F(Tracker, OursInALargeSwarmGetOneHolderAndAnotherEveryTwoSeconds) {
   directory_.holders_of[digest_] = {holder(1), holder(2)};
   for (const int other : {1, 3, 4, 5, 6, 7, 8, 9}) announce(digest_, peer_of(other));
-  const http::Headers ours{{kOursHeader, "1"}};
+  const http::Headers ours{{"Kraken-Swarm", "1"}};
   const auto first = announce(digest_, peer_of(2), ours);
   EXPECT_EQ(std::ranges::count(kinds(first), "holder"), 1);
   EXPECT_EQ(first["peers"].size(), 9U);
-  EXPECT_EQ(first["peers"][0], holder(1).json());
-  EXPECT_EQ(announce(digest_, peer_of(1), ours)["peers"][0], holder(1).json());
+  EXPECT_EQ(first["peers"][0], json_of(holder(1)));
+  EXPECT_EQ(announce(digest_, peer_of(1), ours)["peers"][0], json_of(holder(1)));
   clock_.advance(std::chrono::seconds(2));
-  EXPECT_EQ(announce(digest_, peer_of(2), ours)["peers"][0], holder(2).json());
+  EXPECT_EQ(announce(digest_, peer_of(2), ours)["peers"][0], json_of(holder(2)));
 }
 
 TEST_F(Tracker, OursNeedNoHolderWhereAHundredSeed) {
   directory_.holders_of[digest_] = {holder(1)};
   for (int i = 1; i <= 100; ++i) announce(digest_, peer_of(i, true));
-  const auto reply = announce(digest_, peer_of(200), {{kOursHeader, "1"}});
+  const auto reply = announce(digest_, peer_of(200), {{"Kraken-Swarm", "1"}});
   EXPECT_EQ(kinds(reply), std::vector<std::string>(50, "seeder"));
 }
 
@@ -72,7 +72,7 @@ TEST_F(Tracker, OneRequestGivesMetainfoAndPeers) {
   json body;
   body["namespace"] = "test/alpine";
   body["digest"] = digest_.str();
-  body["peer"] = peer_of(1).json();
+  body["peer"] = json_of(peer_of(1));
   const auto reply = http_->post("/announce", body.dump());
   EXPECT_EQ(reply.status, 200);
   const auto answer = json::parse(reply.body);

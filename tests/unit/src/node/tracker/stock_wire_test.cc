@@ -41,7 +41,7 @@ TEST_F(StockWire, EachRecordedExchangeIsAnsweredAsStockDoes) {
     if (peers.is_array()) {
       holders.clear();
       for (const auto& peer : peers) {
-        if (peer["origin"].get<bool>()) holders.push_back(*PeerInfo::from_json(peer));
+        if (peer["origin"].get<bool>()) holders.push_back(*parse_message<PeerInfo>(peer.dump()));
       }
     }
     kraken::test::expect_as_recorded(*http_, exchange, without_asker(exchange));
