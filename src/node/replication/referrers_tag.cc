@@ -1,10 +1,10 @@
 #include "src/node/replication/referrers_tag.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 
 #include "src/core/manifest.h"
 #include "storage/backend/http_service.h"
-#include "storage/backend/json_field.h"
 
 namespace kraken::remotes {
 namespace {
@@ -76,8 +76,9 @@ net::Task<void> ReferrersTags::update(Repository repository, DigestName name, st
   }
   nlohmann::json& entries = index["manifests"];
   if (!entries.is_array()) entries = nlohmann::json::array();
-  const auto entry = std::find_if(entries.begin(), entries.end(),
-                                  [&](const auto& one) { return backend::string_field(one, "digest") == name.str(); });
+  const auto entry = std::find_if(entries.begin(), entries.end(), [&](const auto& one) {
+    return one.contains("digest") && one.at("digest") == name.str();
+  });
   if ((entry != entries.end()) == is_listed) co_return Result<>();
   if (is_listed) {
     entries.push_back(descriptor_of(*manifest, name, body.size()));

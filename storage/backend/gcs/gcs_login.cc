@@ -1,15 +1,15 @@
 #include "storage/backend/gcs/gcs_login.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
+#include <map>
 
 #include "config/backends/gcs.h"
 #include "src/base/file.h"
+#include "src/base/json_fields.h"
 #include "src/net/file_pool.h"
 #include "storage/backend/dates.h"
 #include "storage/backend/egress_policy.h"
 #include "storage/backend/gcs/gcs_json.h"
-#include "storage/backend/json_field.h"
 #include "storage/backend/secret_file.h"
 
 namespace kraken::backend {
@@ -52,37 +52,66 @@ http::ClientRequest form(std::initializer_list<std::pair<std::string_view, std::
   return request;
 }
 
+using TextMembers = std::map<std::string, Lenient<std::optional<std::string>>>;
+
+struct CredentialsType {
+  std::string type{};
+  void fields(this auto& s, auto each) { KR_NULLABLE(type) }
+};
+
+struct ExternalAccountFile {
+  struct Format {
+    std::string subject_token_field_name{};
+    void fields(this auto& s, auto each) { KR_NULLABLE(subject_token_field_name) }
+  };
+  struct Source {
+    std::string file{}, url{};
+    std::optional<std::string> environment_id{};
+    TextMembers headers{};
+    Format format{};
+    void fields(this auto& s, auto each) { KR_NULLABLE(file, url, environment_id, headers, format) }
+  };
+  std::string type{}, audience{}, subject_token_type{}, token_url{}, service_account_impersonation_url{};
+  Lenient<Source> credential_source{};
+  void fields(this auto& s, auto each) {
+    KR_NULLABLE(type, audience, subject_token_type, token_url, service_account_impersonation_url, credential_source)
+  }
+};
+
+struct Impersonation {
+  std::vector<std::string> scope{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(scope) }
+};
+
 }  // namespace
 
 Result<GcsIdentity> GcsIdentity::parse(std::string_view text) {
-  const auto json = nlohmann::json::parse(text, nullptr, false);
-  if (string_field(json, "type") != "external_account")
+  const auto account = parse_message<ExternalAccountFile>(text).value_or(ExternalAccountFile());
+  if (account.type != "external_account")
     return fail(Code::kInvalidArgument,
                 "`credentials: web_identity` requires an external account JSON file; set `access_file` or the "
                 "environment variable GOOGLE_APPLICATION_CREDENTIALS");
-  const nlohmann::json source = json.value("credential_source", nlohmann::json());
-  const nlohmann::json format = source.is_object() ? source.value("format", nlohmann::json()) : nlohmann::json();
-  GcsIdentity identity{.audience = string_field(json, "audience"),
-                       .token_type = string_field(json, "subject_token_type"),
+  const ExternalAccountFile::Source& source = account.credential_source.value;
+  GcsIdentity identity{.audience = account.audience,
+                       .token_type = account.subject_token_type,
                        .token_server = {},
-                       .token_file = string_field(source, "file"),
-                       .token_field = string_field(format, "subject_token_field_name"),
+                       .token_file = source.file,
+                       .token_field = source.format.subject_token_field_name,
                        .impersonated = {}};
   if (identity.token_file.empty()) {
-    auto url = http::parse_url(string_field(source, "url"));
-    if (!url || source.contains("environment_id"))
+    auto url = http::parse_url(source.url);
+    if (!url || source.environment_id)
       return fail(Code::kInvalidArgument,
                   "the external account needs a `file` or `url` credential source; AWS and executable sources are not "
                   "supported");
     identity.token_source = *std::move(url);
-    const nlohmann::json headers = source.value("headers", nlohmann::json());
-    for (const auto& header : headers.items())
-      if (header.value().is_string()) identity.source_headers.add(header.key(), header.value().get<std::string>());
+    for (const auto& [name, header] : source.headers)
+      if (header.value) identity.source_headers.add(name, *header.value);
   }
-  auto server = http::parse_url(string_field(json, "token_url"));
+  auto server = http::parse_url(account.token_url);
   if (!server) return fail(Code::kInvalidArgument, "the external account's `token_url` is not a valid URL");
   identity.token_server = *std::move(server);
-  if (const std::string url = string_field(json, "service_account_impersonation_url"); !url.empty()) {
+  if (const std::string& url = account.service_account_impersonation_url; !url.empty()) {
     auto impersonated = http::parse_url(url);
     if (!impersonated)
       return fail(Code::kInvalidArgument,
@@ -107,7 +136,7 @@ Result<std::optional<GcsLogin::Who>> GcsLogin::who(const config::GcsBackend& set
   if (!file.empty()) {
     KR_TRY(json, file::read_all(file, kFileBytesMax));
   }
-  const std::string type = string_field(nlohmann::json::parse(json, nullptr, false), "type");
+  const std::string type = parse_message<CredentialsType>(json).value_or(CredentialsType()).type;
   if (is_identity || (settings.credentials.empty() && type == "external_account")) {
     KR_TRY(GcsIdentity identity, GcsIdentity::parse(json));
     return identity;
@@ -166,7 +195,8 @@ net::Task<std::string> GcsLogin::subject_token(GcsIdentity identity) {
                                        : files_.run(read_json);
   KR_CO_TRY(std::string token, co_await std::move(reading));
   if (identity.token_field.empty()) co_return token;
-  token = string_field(nlohmann::json::parse(token, nullptr, false), identity.token_field.c_str());
+  auto members = parse_message<TextMembers>(token).value_or(TextMembers());
+  token = members[identity.token_field].value.value_or("");
   if (token.empty())
     co_return fail(Code::kDenied, "the external account's credential source has no `{}`", identity.token_field);
   co_return token;
@@ -190,7 +220,7 @@ net::Task<GcsLogin::Given> GcsLogin::impersonate(http::Url server, std::string t
   http::ClientRequest request;
   request.method = http::Method::kPost;
   request.headers = {{"Authorization", "Bearer " + token}, {"Content-Type", "application/json"}};
-  request.body = nlohmann::json{{"scope", {kScope}}}.dump();
+  request.body = message_text(Impersonation{.scope = {std::string(kScope)}});
   KR_CO_TRY(const std::string text, co_await answer_of(std::move(server), Named::kByFile, std::move(request)));
   KR_CO_TRY(gcs_json::AccountToken given, gcs_json::parse_account_token(text));
   const auto end = parse_time(given.expires, kIsoDate);

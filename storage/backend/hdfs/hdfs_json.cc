@@ -1,79 +1,105 @@
 #include "storage/backend/hdfs/hdfs_json.h"
 
-#include <nlohmann/json.hpp>
+#include "src/base/json_fields.h"
 
 namespace kraken::backend::hdfs_json {
 namespace {
 
-using Json = nlohmann::json;
+struct RefusalReply {
+  struct Exception {
+    std::string exception{}, message{};
+    void fields(this auto& s, auto each) { KR_NULLABLE(exception, message) }
+  };
+  Exception exception{};
+  void fields(this auto& s, auto each) { each("RemoteException", s.exception, Presence::kRequired); }
+};
 
-/// Null where the text is not JSON.
-Json parsed(std::string_view text) {
-  Json json = Json::parse(text, nullptr, false);
-  return json.is_discarded() ? Json() : json;
-}
+struct FileStatus {
+  std::string name{}, type{};
+  Lenient<std::optional<std::uint64_t>> length{};
+  Lenient<std::uint64_t> modified_ms{};
+  void fields(this auto& s, auto each) {
+    each("pathSuffix", s.name, Presence::kNullable);
+    each("modificationTime", s.modified_ms);
+    KR_NULLABLE(type, length)
+  }
+  Status status() const {
+    return {.name = name,
+            .is_folder = type == "DIRECTORY",
+            .bytes = length.value.value_or(0),
+            .modified_ms = modified_ms.value};
+  }
+};
 
-/// Null where there is no such member.
-const Json& member(const Json& of, const char* name) {
-  static const Json none;
-  const auto found = of.find(name);
-  return found == of.end() ? none : *found;
-}
+struct StatusReply {
+  FileStatus file{};
+  void fields(this auto& s, auto each) { each("FileStatus", s.file); }
+};
 
-std::string text(const Json& of, const char* name) {
-  const Json& value = member(of, name);
-  return value.is_string() ? value.get<std::string>() : "";
-}
+struct FileStatuses {
+  std::vector<FileStatus> files{};
+  void fields(this auto& s, auto each) { each("FileStatus", s.files, Presence::kRequired); }
+};
 
-std::uint64_t number(const Json& of, const char* name) {
-  const Json& value = member(of, name);
-  return value.is_number_unsigned() ? value.get<std::uint64_t>() : 0;
-}
+struct PartialListing {
+  FileStatuses statuses{};
+  void fields(this auto& s, auto each) { each("FileStatuses", s.statuses, Presence::kRequired); }
+};
 
-Status status_of(const Json& json) {
-  return {.name = text(json, "pathSuffix"),
-          .is_folder = text(json, "type") == "DIRECTORY",
-          .bytes = number(json, "length"),
-          .modified_ms = number(json, "modificationTime")};
-}
+struct FolderPart {
+  PartialListing entries{};
+  Lenient<std::uint64_t> remaining{};
+  void fields(this auto& s, auto each) {
+    each("partialListing", s.entries, Presence::kRequired);
+    each("remainingEntries", s.remaining);
+  }
+};
+
+/// Has all of a folder, or a part of it.
+struct ListingReply {
+  std::optional<FileStatuses> all{};
+  std::optional<FolderPart> part{};
+  void fields(this auto& s, auto each) {
+    each("FileStatuses", s.all, Presence::kNullable);
+    each("DirectoryListing", s.part, Presence::kNullable);
+  }
+};
+
+struct DoneReply {
+  bool boolean = false;
+  void fields(this auto& s, auto each) { KR_REQUIRED(boolean) }
+};
 
 }  // namespace
 
 std::optional<Refusal> parse_refusal(std::string_view json) {
-  const Json whole = parsed(json);
-  const Json& refusal = member(whole, "RemoteException");
-  if (!refusal.is_object()) return std::nullopt;
-  const std::string message = text(refusal, "message");
-  return Refusal{.exception = text(refusal, "exception"), .message = message.substr(0, message.find('\n'))};
+  const auto reply = parse_message<RefusalReply>(json);
+  if (!reply) return std::nullopt;
+  const std::string& message = reply->exception.message;
+  return Refusal{.exception = reply->exception.exception, .message = message.substr(0, message.find('\n'))};
 }
 
 Result<Status> parse_status(std::string_view json) {
-  const Json whole = parsed(json);
-  const Json& status = member(whole, "FileStatus");
-  if (!member(status, "length").is_number_unsigned())
+  const auto reply = parse_message<StatusReply>(json);
+  if (!reply || !reply->file.length.value)
     return fail(Code::kProtocol, "invalid HDFS file status; check that the server is WebHDFS");
-  return status_of(status);
+  return reply->file.status();
 }
 
 Result<Listing> parse_listing(std::string_view json) {
-  const Json whole = parsed(json);
-  // A part of a folder, or all of it.
-  const Json& part = member(whole, "DirectoryListing");
-  const Json& outer = part.is_null() ? whole : member(part, "partialListing");
-  const Json& entries = member(member(outer, "FileStatuses"), "FileStatus");
-  if (!entries.is_array())
+  const auto reply = parse_message<ListingReply>(json);
+  if (!reply || (!reply->part && !reply->all))
     return fail(Code::kProtocol, "invalid HDFS directory listing; check that the server is WebHDFS");
+  const FileStatuses& statuses = reply->part ? reply->part->entries.statuses : *reply->all;
   Listing listing;
-  for (const Json& entry : entries) listing.entries.push_back(status_of(entry));
-  if (number(part, "remainingEntries") > 0 && !listing.entries.empty()) listing.next = listing.entries.back().name;
+  for (const FileStatus& file : statuses.files) listing.entries.push_back(file.status());
+  if (reply->part && reply->part->remaining.value > 0 && !listing.entries.empty())
+    listing.next = listing.entries.back().name;
   return listing;
 }
 
 bool is_done(std::string_view json) {
-  if (json.empty()) return true;
-  const Json whole = parsed(json);
-  const Json& done = member(whole, "boolean");
-  return done.is_boolean() && done.get<bool>();
+  return json.empty() || parse_message<DoneReply>(json).value_or(DoneReply()).boolean;
 }
 
 }  // namespace kraken::backend::hdfs_json

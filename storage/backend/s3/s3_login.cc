@@ -1,15 +1,14 @@
 #include "storage/backend/s3/s3_login.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <sstream>
 
 #include "config/backends/s3.h"
 #include "config/host.h"
 #include "src/base/file.h"
+#include "src/base/json_fields.h"
 #include "src/net/file_pool.h"
 #include "storage/backend/dates.h"
-#include "storage/backend/json_field.h"
 #include "storage/backend/s3/s3_xml.h"
 #include "storage/backend/secret_file.h"
 
@@ -128,6 +127,16 @@ Result<Who> instance(const Variables& variables) {
   return S3Instance{.server = *std::move(server)};
 }
 
+struct IssuedKeys {
+  std::string id{}, secret{}, token{}, expiration{};
+  void fields(this auto& s, auto each) {
+    each("AccessKeyId", s.id, Presence::kNullable);
+    each("SecretAccessKey", s.secret, Presence::kNullable);
+    each("Token", s.token, Presence::kNullable);
+    each("Expiration", s.expiration, Presence::kNullable);
+  }
+};
+
 }  // namespace
 
 Result<Who> S3Login::who(const config::S3Backend& settings, const config::Environment& environment) {
@@ -245,10 +254,8 @@ Duration S3Login::until(const std::string& expiration) const {
 }
 
 Result<S3Login::Given> S3Login::given_in(std::string_view text) const {
-  const auto json = nlohmann::json::parse(text, nullptr, false);
-  Given given{
-      .login = {string_field(json, "AccessKeyId"), string_field(json, "SecretAccessKey"), string_field(json, "Token")},
-      .lasts = until(string_field(json, "Expiration"))};
+  const auto keys = parse_message<IssuedKeys>(text).value_or(IssuedKeys());
+  Given given{.login = {keys.id, keys.secret, keys.token}, .lasts = until(keys.expiration)};
   if (given.login.access_key_id.empty() || given.login.secret_access_key.empty())
     return fail(Code::kProtocol, "the S3 credentials response has no access keys");
   return given;
