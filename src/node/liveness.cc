@@ -18,4 +18,10 @@ Liveness::Seen Liveness::seen(const std::string& label) {
   return it == seen_.end() ? Seen::kDown : it->second;
 }
 
+Duration Liveness::silence(const std::string& label) const {
+  for (const group::PeerStatus& peer : groups_.peers())
+    if (peer.label == label) return peer.way.empty() ? peer.heard : Duration::zero();
+  return Duration::max();
+}
+
 }  // namespace kraken::node

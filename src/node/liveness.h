@@ -15,6 +15,8 @@ class Liveness {
   bool up(const std::string& label) { return seen(label) != Seen::kDown; }
   /// Up, and heard from within a second. A node that has just frozen still has its connections.
   bool answers(const std::string& label) { return seen(label) == Seen::kAnswers; }
+  /// The time since the node's last frame, which is zero while a third node reaches it, and Duration::max() if never.
+  Duration silence(const std::string& label) const;
 
  private:
   static constexpr Duration kKeep = std::chrono::milliseconds(100);

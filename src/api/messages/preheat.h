@@ -1,13 +1,14 @@
 #pragma once
-// POST /preheat/work on the tracker port: an agent sends a Report and gets its Work. Unknown JSON fields are ignored
-// and missing ones keep their defaults, so releases can add fields. Threads: plain values.
+// The messages of preheat jobs between agents and nodes, and among nodes. An agent sends a Report and gets its Work.
+// Threads: plain values.
 
 #include <map>
-#include <nlohmann/json.hpp>
+#include <nlohmann/json_fwd.hpp>
+#include <set>
 #include <string>
 #include <vector>
 
-#include "src/base/error.h"
+#include "src/base/message.h"
 
 namespace kraken::preheat {
 
@@ -19,8 +20,8 @@ struct Progress {
   std::uint64_t total_bytes = 0;  // 0 until the manifests have been read
   bool finished = false;
   std::string error = {};  // why it finished without the image
+  void fields(this auto& s, auto each) { KR_ADDED(done_bytes, error, finished, total_bytes) }
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Progress, done_bytes, total_bytes, finished, error)
 
 struct Report {
   std::string name;
@@ -29,8 +30,8 @@ struct Report {
   // A node of 0.6.0 gives no job with these options to an agent that does not send them.
   bool supports_include = true;
   bool supports_unpack = true;
+  void fields(this auto& s, auto each) { KR_ADDED(address, jobs, name, supports_include, supports_unpack) }
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Report, name, address, jobs, supports_include, supports_unpack)
 
 struct Assignment {
   std::string id;
@@ -40,26 +41,41 @@ struct Assignment {
   bool ready = false;    // the nodes have the image
   std::vector<std::string> include = {};
   bool unpack = false;  // it is finished only when the host's runtime has the image
+  void fields(this auto& s, auto each) { KR_ADDED(digest, id, include, platform, ready, repository, unpack) }
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Assignment, id, repository, digest, platform, ready, include, unpack)
 
 struct Work {
   std::vector<Assignment> jobs;  // oldest first
   std::uint32_t poll_seconds = 1;
+  void fields(this auto& s, auto each) { KR_ADDED(jobs, poll_seconds) }
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Work, jobs, poll_seconds)
 
-inline std::string encode(const nlohmann::json& message) {
-  return message.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-}
+using AddressesByName = std::map<std::string, std::set<std::string>>;
 
-template <class Message>
-Result<Message> decode(std::string_view text) {
-  try {
-    return nlohmann::json::parse(text).get<Message>();
-  } catch (const nlohmann::json::exception& error) {
-    return fail(Code::kInvalidArgument, "invalid JSON: {}", error.what());
+/// The agents that report to one node.
+struct NodeAgents {
+  AddressesByName agents{};
+  bool just_started = false;  // so some of them may not have reported yet
+  void fields(this auto& s, auto each) { KR_ADDED(agents, just_started) }
+};
+
+/// An agent's last report to a node. It travels as an array of the two members.
+struct AgedProgress {
+  std::uint32_t age_ms = 0;
+  Progress progress{};
+
+  nlohmann::ordered_json wire() const;
+  static Result<AgedProgress> from_wire(const nlohmann::ordered_json& pair);
+};
+
+/// What one node has heard about a job. It travels as its map.
+struct NodeProgress {
+  std::map<std::string, AgedProgress> by_target{};
+
+  std::map<std::string, AgedProgress> wire() const { return by_target; }
+  static Result<NodeProgress> from_wire(std::map<std::string, AgedProgress> all) {
+    return NodeProgress{std::move(all)};
   }
-}
+};
 
 }  // namespace kraken::preheat

@@ -1,7 +1,6 @@
 #include "src/node/preheat/coordinator.h"
 
 #include "src/base/log.h"
-#include "src/base/printable.h"
 #include "src/net/parallel.h"
 #include "src/node/preheat/fetch.h"
 #include "src/registry/oci/container_image.h"
@@ -15,30 +14,8 @@ using namespace std::chrono_literals;
 constexpr std::size_t kImagesAtOnce = 4;
 constexpr std::size_t kBlobsAtOnce = 4;  // per image
 constexpr int kAttempts = 5;
-constexpr Duration kRetryAfter = 7s;                 // nodes remember a backend's failure for six seconds
-constexpr std::size_t kFailuresBytesMax = 8 * 1024;  // the job must fit in a setting
-
-class Tally {
- public:
-  /// An unfinished target fails with `verdict`, unless that is empty.
-  void add(const std::string& target, const Progress& progress, const std::string& verdict) {
-    summary.done_bytes += progress.done_bytes;
-    summary.total_bytes += progress.total_bytes != 0 ? progress.total_bytes : summary.node_bytes;
-    const std::string error = (progress.finished ? progress.error : verdict).substr(0, kErrorBytesMax);
-    if (error.empty()) {
-      summary.done += progress.finished ? 1 : 0;
-      return;
-    }
-    ++summary.failed;
-    if (bytes_ <= kFailuresBytesMax) bytes_ += encode({target, printable(error)}).size();
-    if (bytes_ <= kFailuresBytesMax) summary.failures.emplace(target, printable(error));
-  }
-
-  Summary summary;
-
- private:
-  std::size_t bytes_ = 0;
-};
+constexpr Duration kRetryAfter = 7s;  // nodes remember a backend's failure for six seconds
+constexpr Duration kSelectAgainAfter = 2s;
 
 }  // namespace
 
@@ -85,6 +62,8 @@ net::Task<> Coordinator::advance(Job job, std::shared_ptr<Run> run) {
     ++fetching_;
     run->nodes.emplace();
   }
+  KR_CO_TRY(const bool has_changed, co_await complete_selection(job, *run));
+  if (has_changed) co_return Result<>();
   if (job.summary.on_nodes) KR_CO_CHECK(co_await fleet_.collect(job.id, run->agents));
 
   Summary summary = summarize(job, *run);
@@ -97,33 +76,15 @@ net::Task<> Coordinator::advance(Job job, std::shared_ptr<Run> run) {
   co_return Result<>();
 }
 
-Summary Coordinator::summarize(const Job& job, const Run& run) {
-  const MonotonicTime now = system_clock().monotonic();
-  const std::string timeout = job.age() > std::chrono::seconds(job.timeout_seconds) ? "timed out" : "";
-  const Progress nodes = run.nodes.value_or(Progress{});
-  Tally tally;
-  Summary& summary = tally.summary;
-  summary.node_bytes = nodes.total_bytes;
-  tally.add("nodes", nodes, timeout);
-  summary.on_nodes = summary.done == 1;
-  const bool nodes_failed = summary.failed == 1;
-
-  if (job.summary.on_nodes && job.agents) {
-    for (const std::string& agent : *job.agents) {
-      const auto found = run.agents.find(agent);
-      const Sighting seen = found != run.agents.end() ? found->second : Sighting{{}, run.began};
-      const bool is_silent = now - seen.at > kSilenceMax || (found == run.agents.end() && !timeout.empty());
-      tally.add(agent, seen.progress, is_silent ? "no report; the agent is down or unknown" : timeout);
-    }
-  } else {
-    summary.total_bytes += job.agent_count * summary.node_bytes;
-  }
-  if (nodes_failed || summary.done + summary.failed == job.agent_count + 1) {
-    summary.state = summary.failed == 0 ? State::kSuccess : State::kFail;
-  } else if (run.nodes) {
-    summary.state = State::kRunning;
-  }
-  return summary;
+// A failure must not keep the job from being summed up, or it could never time out.
+net::Task<bool> Coordinator::complete_selection(const Job& job, Run& run) {
+  if (job.open_patterns.empty() || !job.agents || system_clock().monotonic() < run.next_selection) co_return false;
+  const auto completed = co_await fleet_.complete_selection(job);
+  if (!completed) log::debug("preheat.retry", "error=\"{}\"", completed.error().detail);
+  run.next_selection = system_clock().monotonic() + kSelectAgainAfter;
+  if (!completed.value_or(false)) co_return false;
+  run.began = system_clock().monotonic();
+  co_return true;
 }
 
 net::Task<> Coordinator::fetch(Job job, std::shared_ptr<Run> run, jobs::Run& own) {

@@ -5,6 +5,7 @@
 #include "src/net/scope.h"
 #include "src/node/preheat/fleet.h"
 #include "src/node/preheat/routes.h"
+#include "src/node/preheat/summary.h"
 
 namespace kraken::preheat {
 
@@ -18,10 +19,8 @@ class Coordinator {
 
  private:
   /// A job's state in memory. The next leader rebuilds it.
-  struct Run {
-    const MonotonicTime began = system_clock().monotonic();
-    std::optional<Progress> nodes;  // none: waits for its turn
-    Sightings agents;
+  struct Run : JobProgress {
+    MonotonicTime next_selection{};
     std::shared_ptr<jobs::Run> fetch;
   };
 
@@ -29,7 +28,8 @@ class Coordinator {
   net::Task<> advance(Job job, std::shared_ptr<Run> run);
   net::Task<> fetch(Job job, std::shared_ptr<Run> run, jobs::Run& own);
   net::Task<> try_fetch(const Job& job, Run& run, const jobs::Run& own);
-  static Summary summarize(const Job& job, const Run& run);
+  /// Returns whether it has changed the job.
+  net::Task<bool> complete_selection(const Job& job, Run& run);
 
   Jobs& jobs_;
   Fleet& fleet_;

@@ -1,17 +1,17 @@
 #pragma once
 // The agents' side of preheat jobs. An agent talks to one node, which keeps its progress in memory, so questions about
-// all agents go to every node. A target is an agent's name, or NAME@ADDRESS where several agents share a name.
-// Threads: any loop.
+// all agents go to every node. Threads: any loop.
 
-#include "src/core/ring/current.h"
-#include "src/node/blobs/forward.h"
+#include "src/node/peers/nodes.h"
 #include "src/node/preheat/jobs.h"
 #include "src/node/tracker/agents.h"
 
 namespace kraken::preheat {
 
-/// An agent that is silent for this long has failed. Four heartbeats.
-inline constexpr Duration kSilenceMax = std::chrono::minutes(2);
+/// Every running agent reports to some node this often.
+inline constexpr Duration kHeartbeat = std::chrono::seconds(30);
+/// The agents of a node that is down for this long have turned to other nodes.
+inline constexpr Duration kAgentsHaveMoved = 2 * kHeartbeat;
 
 struct Sighting {
   Progress progress;
@@ -21,38 +21,39 @@ using Sightings = std::map<std::string, Sighting>;  // by target
 
 class Fleet {
  public:
-  /// `addresses` are those of the nodes' admin ports. The references outlive this.
-  Fleet(const Jobs& jobs, const tracker::Agents& agents, const ring::CurrentRing& ring, http::Client& client,
-        ring::Addresses addresses)
-      : jobs_(jobs), agents_(agents), ring_(ring), client_(client), addresses_(std::move(addresses)) {}
+  /// For how long this node has heard nothing from another.
+  using Silence = std::function<Duration(const std::string& label)>;
 
-  struct Selection {
-    Targets agents;
-    std::string warning;  // why agents may be missing
-  };
-  /// A selector is a name, a shell pattern, "all" or a percentage. kNotFound if any but a name matches no agent.
+  /// The references outlive this.
+  Fleet(Jobs& jobs, const tracker::Agents& agents, const peers::Nodes& nodes, Silence silence)
+      : jobs_(jobs), agents_(agents), nodes_(nodes), silence_(std::move(silence)) {}
+
+  /// See select_agents.
   net::Task<Selection> select(std::vector<std::string> selectors);
+  /// Gives the job the agents that its open patterns have missed, and closes them. Returns false, and changes nothing,
+  /// while some agents may still be unknown. REQUIRES: the job's agents are stored.
+  net::Task<bool> complete_selection(Job job);
   /// Updates `sightings` with what the reachable nodes have heard about a job.
   net::Task<> collect(std::string id, Sightings& sightings);
 
   bool has_work() const;
-  /// Records an agent's progress and returns its jobs. It fails those whose repository it may not pull.
-  Work exchange(Report report, const http::RequestHead& head);
+  /// Records an agent's progress and returns its part of `jobs`. It fails those whose repository it may not pull.
+  Work exchange(const std::vector<Job>& jobs, Report report,
+                const std::function<bool(const std::string& repository)>& may_pull);
   void forget_ended_jobs();
 
   // This node's part of select() and collect().
-  std::string local_agents() const;
-  std::string local_progress(const std::string& id) const;
+  NodeAgents local_agents() const;
+  NodeProgress local_progress(const std::string& id) const;
 
  private:
-  net::Task<std::string> ask(std::string label, std::string target);
-  net::Task<std::vector<Result<std::string>>> ask_all(std::string target);
+  net::Task<Roster> list_agents();
+  Duration uptime() const { return system_clock().monotonic() - started_; }
 
-  const Jobs& jobs_;
+  Jobs& jobs_;
   const tracker::Agents& agents_;
-  const ring::CurrentRing& ring_;
-  http::Client& client_;
-  const ring::Addresses addresses_;
+  const peers::Nodes& nodes_;
+  const Silence silence_;
   const MonotonicTime started_ = system_clock().monotonic();
   mutable std::mutex mutex_;
   std::map<std::string, Sightings> sightings_;  // by job

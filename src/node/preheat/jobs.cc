@@ -4,18 +4,18 @@
 #include <ranges>
 #include <sstream>
 
+#include "src/base/json_fields.h"
 #include "src/base/rng.h"
 #include "src/base/shares.h"
 #include "src/node/metadata/settings.h"
 
+namespace kraken {
+
+KR_MESSAGES(preheat::Job)
+
+}  // namespace kraken
+
 namespace kraken::preheat {
-
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Job, id, image, repository, digest, platform, include, tag, by, warning,
-                                                created_ms, timeout_seconds, agent_count, summary, unpack)
-
-std::string to_setting(const Job& job) { return encode(job); }
-Result<Job> from_setting(std::string_view text, std::type_identity<Job> /*type*/) { return decode<Job>(text); }
-
 namespace {
 
 using metadata::kPreheatAgents, metadata::kPreheatJobs, metadata::Setting;
@@ -29,18 +29,34 @@ std::string agent_rows_of(const std::string& id) { return kPreheatAgents.of(id +
 
 bool lacks_agents(const Job& job) { return job.is_active() && !job.agents; }
 
-void set_agents(Job& job, const std::vector<Setting>& parts) {
+Targets agents_in(const std::vector<Setting>& parts) {
   Targets agents;
   for (const Setting& part : parts) {
     std::istringstream lines(part.text);
     for (std::string line; std::getline(lines, line);) agents.insert(line);
   }
-  if (agents.size() == job.agent_count) job.agents = std::make_shared<Targets>(std::move(agents));
+  return agents;
+}
+
+/// There may be more than the job counts, because add_agents stores them first.
+void set_agents(Job& job, const std::vector<Setting>& parts) {
+  Targets agents = agents_in(parts);
+  if (agents.size() >= job.agent_count) job.agents = std::make_shared<Targets>(std::move(agents));
 }
 
 }  // namespace
 
 std::chrono::milliseconds Job::age() const { return std::chrono::milliseconds(unix_ms() - created_ms); }
+
+// The warning is stored, so that it survives a leader of 0.6.0, which drops the patterns.
+void Job::set_open_patterns(std::vector<std::string> patterns) {
+  open_patterns = std::move(patterns);
+  if (warning.ends_with(kIncompleteRoster)) {
+    warning.resize(warning.size() - kIncompleteRoster.size());
+    if (warning.ends_with("; ")) warning.resize(warning.size() - 2);
+  }
+  if (!open_patterns.empty()) warning.append(warning.empty() ? "" : "; ").append(kIncompleteRoster);
+}
 
 std::vector<std::reference_wrapper<const Job>> in_turns(const std::vector<Job>& jobs) {
   std::map<std::string, std::size_t> counts;
@@ -94,7 +110,7 @@ Result<std::vector<Job>> Jobs::jobs_in(const std::vector<Setting>& rows) const {
     const Job* const old = known[row.name];
     KR_TRY(Job job, old != nullptr && old->revision == row.revision ? Result<Job>(*old) : kPreheatJobs.value_of(row));
     job.revision = row.revision;
-    if (job.is_active() && old != nullptr) job.agents = old->agents;
+    if (job.is_active() && old != nullptr && old->agent_count == job.agent_count) job.agents = old->agents;
     jobs.push_back(std::move(job));
   }
   std::ranges::sort(jobs, {}, &Job::created_ms);
@@ -109,7 +125,7 @@ net::Task<Job> Jobs::create(Job job, Targets agents) {
     if (other.id == job.id && (!is_same_image || other.unpack != job.unpack))
       co_return fail(Code::kInvalidArgument, "another job has the id {}", job.id);
     if (other.id == job.id || (job.id.empty() && is_same_image && other.tag == job.tag && other.unpack == job.unpack &&
-                               other.agents && *other.agents == agents))
+                               other.open_patterns == job.open_patterns && other.agents && *other.agents == agents))
       co_return other;
   }
   Shares active(kActiveMax);
@@ -123,17 +139,29 @@ net::Task<Job> Jobs::create(Job job, Targets agents) {
   job.created_ms = unix_ms();
   job.agent_count = agents.size();
   KR_CO_CHECK(co_await update(job));  // first, or prune() could erase the agents
-  KR_CO_CHECK(co_await store_agents(job.id, agents));
+  KR_CO_CHECK(co_await store_agents(job.id, agents, 0));
   co_return job;
 }
 
-net::Task<> Jobs::store_agents(std::string id, const Targets& agents) {
-  int part = 0;
+net::Task<> Jobs::add_agents(Job job, Targets agents) {
+  KR_CO_TRY(const auto parts, co_await client_.settings().list(agent_rows_of(job.id)));
+  const Targets stored = agents_in(parts);
+  for (const std::string& agent : stored) agents.erase(agent);
+  KR_CO_CHECK(co_await store_agents(job.id, agents, parts.size()));
+  job.agent_count = stored.size() + agents.size();
+  co_return co_await update(std::move(job));
+}
+
+net::Task<> Jobs::store_agents(std::string id, const Targets& agents, std::size_t first_part) {
+  const auto if_absent = first_part == 0 ? metadata::Settings::Revision() : metadata::Settings::Revision(0);
+  std::size_t part = first_part;
   for (auto next = agents.begin(); next != agents.end(); ++part) {
     std::string lines;
     while (next != agents.end() && lines.size() + next->size() < metadata::state::kSettingBytesMax)
       lines += *next++ + "\n";
-    KR_CO_CHECK(co_await client_.settings().put(kPreheatAgents.of(fmt::format("{}/{}", id, part)), lines));
+    const auto row = kPreheatAgents.of(fmt::format("{}/{}", id, part));
+    KR_CO_TRY(const bool is_written, co_await client_.settings().put(row, lines, if_absent));
+    if (!is_written) co_return fail(Code::kConflict, "preheat job {} has just changed; try again", id);
   }
   co_return Result<>();
 }

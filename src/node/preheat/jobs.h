@@ -6,9 +6,9 @@
 #include <set>
 
 #include "src/api/messages/jobs.h"
-#include "src/api/messages/preheat.h"
 #include "src/node/metadata/client.h"
 #include "src/node/metadata/settings_follower.h"
+#include "src/node/preheat/selection.h"
 
 namespace kraken::preheat {
 
@@ -25,11 +25,10 @@ struct Summary {
   std::uint64_t total_bytes = 0;
   std::map<std::string, std::string> failures;  // the first few, by target
   friend bool operator==(const Summary&, const Summary&) = default;
+  void fields(this auto& s, auto each) {
+    KR_ADDED(done, done_bytes, failed, failures, node_bytes, on_nodes, state, total_bytes)
+  }
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Summary, state, on_nodes, node_bytes, done, failed, done_bytes,
-                                                total_bytes, failures)
-
-using Targets = std::set<std::string>;
 
 struct Job {
   std::string id;
@@ -45,6 +44,7 @@ struct Job {
   std::int64_t created_ms = 0;  // Unix time
   std::int64_t timeout_seconds = 0;
   std::uint64_t agent_count = 0;
+  std::vector<std::string> open_patterns;  // of its Selection; it cannot succeed while there are any
   Summary summary;
 
   // Not in the job's row:
@@ -53,6 +53,12 @@ struct Job {
 
   bool is_active() const { return summary.state <= State::kRunning; }
   std::chrono::milliseconds age() const;
+  /// Also adds or removes the warning that goes with them.
+  void set_open_patterns(std::vector<std::string> patterns);
+  void fields(this auto& s, auto each) {
+    KR_ADDED(agent_count, by, created_ms, digest, id, image, include)
+    KR_SPARSE(open_patterns) KR_ADDED(platform, repository, summary, tag, timeout_seconds, unpack, warning)
+  }
 };
 
 /// The active jobs: each user's first, then each user's second, and so on. Users with fewer jobs go ahead.
@@ -77,6 +83,8 @@ class Jobs {
   net::Task<Job> create(Job job, Targets agents);
   /// kConflict if the job has changed since it was read.
   net::Task<> update(Job job);
+  /// Stores those of `agents` that the job lacks, and then updates it. It may be repeated after a failure.
+  net::Task<> add_agents(Job job, Targets agents);
   /// Erases old jobs, and the targets of those that have ended.
   net::Task<> prune();
 
@@ -84,7 +92,8 @@ class Jobs {
   /// Oldest first. Reuses what local() has, so only an active job that is new has no agents.
   Result<std::vector<Job>> jobs_in(const std::vector<metadata::Setting>& rows) const;
   void apply_changes();
-  net::Task<> store_agents(std::string id, const Targets& agents);
+  /// A `first_part` other than 0 adds to the job's agents, and kConflict says that another leader has done so.
+  net::Task<> store_agents(std::string id, const Targets& agents, std::size_t first_part);
 
   metadata::Client& client_;
   metadata::SettingsFollower& followed_;

@@ -10,6 +10,7 @@
 #include "src/api/binder.h"
 #include "src/api/teams.h"
 #include "src/api/uber.h"
+#include "src/base/json_fields.h"
 #include "src/base/log.h"
 #include "src/core/json_shape.h"
 #include "src/net/deadline.h"
@@ -111,7 +112,8 @@ net::Task<Job> start_job(Service& service, const RequestHead& head, api::Preheat
       !may(head, http::Verb::kPreheat, repository.str()))
     co_return fail(Code::kDenied, "preheating agents requires push, preheat or admin permission on {}",
                    repository.str());
-  if (encode(request.include).size() > kIncludeBytesMax || std::ranges::any_of(request.include, &std::string::empty))
+  if (message_text(request.include).size() > kIncludeBytesMax ||
+      std::ranges::any_of(request.include, &std::string::empty))
     co_return fail(Code::kInvalidArgument, "file patterns must not be empty, or exceed {} bytes in total",
                    kIncludeBytesMax);
   KR_CO_CHECK(check_unpack(request));
@@ -139,16 +141,13 @@ net::Task<Job> start_job(Service& service, const RequestHead& head, api::Preheat
   job.include = std::move(request.include);
   if (event && TagName::parse(event->tag)) job.tag = event->tag;
   job.unpack = request.unpack;
-  job.warning += (job.warning.empty() || selection.warning.empty() ? "" : "; ") + selection.warning;
+  job.set_open_patterns(std::move(selection.open_patterns));
   job.timeout_seconds = request.timeout_seconds;
   co_return co_await service.jobs->create(std::move(job), std::move(selection.agents));
 }
 
-net::Task<api::PreheatJob> put_job(Service& service, Exchange& exchange) {
-  KR_CO_TRY(const std::string body, co_await read_json(exchange));
-  auto request = parse_message<api::PreheatRequest>(body);
-  if (!request) co_return fail(Code::kInvalidArgument, "invalid JSON: {}", request.error().detail);
-  KR_CO_TRY(const Job job, co_await start_job(service, exchange.request(), *std::move(request)));
+net::Task<api::PreheatJob> put_job(Service& service, const RequestHead& head, api::PreheatRequest request) {
+  KR_CO_TRY(const Job job, co_await start_job(service, head, std::move(request)));
   co_return describe(job);
 }
 
@@ -180,10 +179,11 @@ net::Task<api::PreheatJob> cancel_job(Service& service, const RequestHead& head,
   co_return co_await get_job(service, head, request);
 }
 
-net::Task<> hand_out_work(Service& service, Exchange& exchange) {
-  KR_CO_TRY(const std::string body, co_await read_json(exchange));
-  KR_CO_TRY(Report report, decode<Report>(body));
-  co_return co_await api::reply_json(exchange, encode(service.fleet->exchange(std::move(report), exchange.request())));
+Work hand_out_work(Service& service, const RequestHead& head, Report report) {
+  const auto may_pull = [&](const std::string& repository) {
+    return !head.permits || head.permits(http::Verb::kPull, repository);
+  };
+  return service.fleet->exchange(*service.jobs->local(), std::move(report), may_pull);
 }
 
 /// Ignores case, as Go does: senders differ. Null if it is missing.
@@ -233,7 +233,7 @@ net::Task<> take_notification(bool unpacks, Service& service, Exchange& exchange
 Service::Service(Deps dependencies)
     : deps(std::move(dependencies)),
       jobs(std::make_unique<Jobs>(deps.metadata, deps.settings)),
-      fleet(std::make_unique<Fleet>(*jobs, deps.agents, deps.ring, deps.client, deps.admin_addresses)),
+      fleet(std::make_unique<Fleet>(*jobs, deps.agents, deps.nodes, deps.silence)),
       coordinator(std::make_unique<Coordinator>(*jobs, *fleet, deps)) {}
 
 Service::~Service() = default;
@@ -286,9 +286,9 @@ void add_routes(http::Router& router, Service& service) {
   serve(api::kPreheat.notify_unpack, std::bind_front(take_notification, true));
   for (const api::Route& route : {api::kPreheat.health, api::kPreheat.unpack_health})
     serve(route, [](Service&, Exchange& exchange) { return exchange.reply(200); });
-  serve(api::kPreheat.node_agents, [](Service& own) { return RawJson{own.fleet->local_agents()}; });
+  serve(api::kPreheat.node_agents, [](Service& own) { return own.fleet->local_agents(); });
   serve(api::kPreheat.node_progress,
-        [](Service& own, api::ById job) { return RawJson{own.fleet->local_progress(job.id)}; });
+        [](Service& own, const api::ById& job) { return own.fleet->local_progress(job.id); });
   serve(api::kTracker.preheat_work, hand_out_work);
 }
 

@@ -5,9 +5,9 @@
 #include <memory>
 
 #include "http/router.h"
-#include "src/node/blobs/forward.h"
 #include "src/node/blobs/service.h"
 #include "src/node/metadata/settings_follower.h"
+#include "src/node/peers/nodes.h"
 #include "src/node/preheat/fetch.h"
 #include "src/node/tracker/agents.h"
 #include "src/node/work/routes.h"
@@ -29,11 +29,10 @@ struct Deps {
   blobs::BackendImporter* importer;  // null without backends
   registry::Interfaces images;       // `store` and `aliases`
   const tracker::Agents& agents;
-  const ring::CurrentRing& ring;
-  http::Client& client;
-  ring::Addresses admin_addresses;
-  kraken::jobs::Runner& runner;  // stops first
-                                 /// kDenied for an image that needs a pull secret.
+  const peers::Nodes& nodes;
+  std::function<Duration(const std::string& label)> silence;  // see Fleet::Silence
+  kraken::jobs::Runner& runner;                               // stops first
+                                                              /// kDenied for an image that needs a pull secret.
   std::function<net::Task<>(Repository, std::string object)> check_public = {};
 };
 

@@ -1,0 +1,22 @@
+#include "src/api/messages/preheat.h"
+
+#include "src/base/json_fields.h"
+
+namespace kraken {
+
+nlohmann::ordered_json preheat::AgedProgress::wire() const {
+  return nlohmann::ordered_json::array({age_ms, json_fields::encode(progress)});
+}
+
+Result<preheat::AgedProgress> preheat::AgedProgress::from_wire(const nlohmann::ordered_json& pair) try {
+  AgedProgress aged;
+  json_fields::decode(pair.at(0), aged.age_ms);
+  json_fields::decode(pair.at(1), aged.progress);
+  return aged;
+} catch (const std::exception& error) {
+  return fail(Code::kProtocol, "{}", error.what());
+}
+
+KR_MESSAGES(preheat::Report, preheat::Work, preheat::NodeAgents, preheat::NodeProgress)
+
+}  // namespace kraken

@@ -1,0 +1,1 @@
+kraken_unit_test(unit_src_node_preheat THREADS SOURCES fleet_test.cc selection_test.cc summary_test.cc DEPS kraken_src_node_preheat)
