@@ -3,35 +3,12 @@
 
 #include <nlohmann/json_fwd.hpp>
 
+#include "src/api/messages/admin.h"
+#include "src/api/messages/backup_request.h"
 #include "src/api/messages/common.h"
-
-namespace kraken::admin {
-struct BlobExplanation;
-struct Checks;
-struct ClusterStatus;
-struct Events;
-struct Fleet;
-struct GcStatus;
-struct NodeRepairProgress;
-struct NodeRepairStart;
-struct NodeStatus;
-struct PeerSummary;
-struct PendingTasks;
-struct Pulls;
-struct RepairPlan;
-struct RepairProgress;
-struct RepairStart;
-struct SwarmLook;
-}  // namespace kraken::admin
-
-namespace kraken::backup {
-struct Request;
-}
-
-namespace kraken::jobs {
-struct Listing;
-struct Record;
-}  // namespace kraken::jobs
+#include "src/api/messages/fleet.h"
+#include "src/api/messages/jobs.h"
+#include "src/api/messages/upkeep.h"
 
 namespace kraken::api {
 
@@ -164,8 +141,8 @@ inline constexpr struct Backup {
     void fields(this auto& s, auto each) { KR_REQUIRED(shard, rows) }
   };
   Typed<backup::Request, JobOutput> run{admin(kPost, "/backup/<operation>")};
-  Typed<Shard, std::string> export_shard{admin(kGet, "/backup/shard")};
-  Typed<void, nlohmann::ordered_json> agents{admin(kGet, "/backup/agents")};
+  Typed<Shard, Stream> export_shard{admin(kGet, "/backup/shard"), {.timeout = std::chrono::minutes(10)}};
+  Typed<void, AgentAddresses> agents{admin(kGet, "/backup/agents")};
 } kBackup;
 
 inline constexpr struct Jobs {

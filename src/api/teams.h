@@ -1,24 +1,11 @@
 #pragma once
 // The routes for repositories, tags, permissions, quotas and preheating.
 
+#include "src/api/messages/admin.h"
 #include "src/api/messages/common.h"
-
-namespace kraken::admin {
-struct RightsState;
-}
-
-namespace kraken::tasks {
-struct StoredRetentions;
-}
-namespace kraken::teams {
-struct Applied;
-struct Blocks;
-struct CancelledUploads;
-struct NameList;
-struct RobotList;
-struct UsageReport;
-struct Whereabouts;
-}  // namespace kraken::teams
+#include "src/api/messages/preheat.h"
+#include "src/api/messages/retention.h"
+#include "src/api/messages/teams.h"
 
 namespace kraken::api {
 
@@ -86,13 +73,14 @@ inline constexpr struct Permissions {
     void fields(this auto& s, auto each) { KR_REQUIRED(subjects) }
   };
   Typed<void, Directory> list{team(kGet, "/rights"), 2};
-  Typed<void, admin::RightsState> node_state{list.with(kThisNode)};
+  Typed<void, admin::RightsState> node_state{list.with(kThisNode), {.timeout = std::chrono::milliseconds(2500)}};
   Typed<Question, Explanation> explain{team(kGet, "/rights/explain"), 2};
   Typed<Rule, Saved> grant{team(kPut, "/rights/rules"), 2}, revoke{team(kDelete, "/rights/rules"), 2};
-  /// The body of a PUT is the password's bcrypt hash.
-  Typed<User, Saved> put_user{admin(kPut, "/rights/users"), 2};
+  /// The body of `put_user` and `change_password` is the password's bcrypt hash.
+  static constexpr Limits kHash{.body_bytes = 256};
+  Typed<User, Saved, std::string> put_user{admin(kPut, "/rights/users"), kHash, 2};
   Typed<ByName, Saved> remove_user{admin(kDelete, "/rights/users"), 2};
-  Typed<void, Saved> change_password{team(kPut, "/rights/password", kAuthenticated), 2};
+  Typed<void, Saved, std::string> change_password{team(kPut, "/rights/password", kAuthenticated), kHash, 2};
   Typed<Member, Saved> add_member{team(kPut, "/rights/groups"), 2}, remove_member{team(kDelete, "/rights/groups"), 2};
   Typed<void, Revocations> revocations{admin(kGet, "/rights/revocations"), 2};
   Typed<Certificate, Saved> revoke_certificate{admin(kPut, "/rights/revocations"), 2};
@@ -153,14 +141,13 @@ inline constexpr struct Teams {
   Typed<Subject, teams::CancelledUploads> cancel_uploads{admin(kDelete, "/uploads")},
       cancel_node_uploads{cancel_uploads.with(kThisNode)};
   Typed<void, teams::UsageReport> node_traffic{admin(kGet, "/internal/v1/traffic")};
-  Typed<Rows, teams::Applied> catch_up{admin(kGet, "/internal/v1/policy")};
+  Typed<Rows, teams::Applied> catch_up{admin(kGet, "/internal/v1/policy"), {.timeout = std::chrono::seconds(10)}};
   Typed<Lender, teams::NameList> lent_secrets{admin(kGet, "/internal/v1/lent-secrets")};
 } kTeams;
 
 inline constexpr struct Preheat {
   Typed<void, PreheatJobs> list{team(kGet, "/preheat", kAuthenticated)};
-  /// The body is a PreheatRequest.
-  Typed<void, PreheatJob> start{team(kPut, "/preheat", kAuthenticated)};
+  Typed<void, PreheatJob, PreheatRequest> start{team(kPut, "/preheat", kAuthenticated), {.body_bytes = 4 << 20}};
   Typed<ById, PreheatJob> get{team(kGet, "/preheat/<id>", kAuthenticated)},
       cancel{team(kDelete, "/preheat/<id>", kAuthenticated)};
   Route notify = admin(kPost, "/registry/notifications", kAuthenticated, kRegistryPort);
@@ -169,8 +156,9 @@ inline constexpr struct Preheat {
   Route health = admin(kGet, "/preheat/<agents>/health", kAnybody, kRegistryPort);
   Route notify_unpack = admin(kPost, "/preheat/<agents>/unpack/registry/notifications", kAuthenticated, kRegistryPort);
   Route unpack_health = admin(kGet, "/preheat/<agents>/unpack/health", kAnybody, kRegistryPort);
-  Typed<void, RawJson> node_agents{admin(kGet, "/internal/v1/preheat/agents")};
-  Typed<ById, RawJson> node_progress{admin(kGet, "/internal/v1/preheat/progress/<id>")};
+  static constexpr Limits kOfAllAgents{.response_bytes = 16 << 20, .timeout = std::chrono::seconds(3)};
+  Typed<void, preheat::NodeAgents> node_agents{admin(kGet, "/internal/v1/preheat/agents"), kOfAllAgents};
+  Typed<ById, preheat::NodeProgress> node_progress{admin(kGet, "/internal/v1/preheat/progress/<id>"), kOfAllAgents};
 } kPreheat;
 
 }  // namespace kraken::api

@@ -11,7 +11,7 @@
 #include "src/net/file_pool.h"
 #include "src/net/identity.h"
 #include "src/node/metadata/state/tables.h"
-#include "src/node/peers/ask_nodes.h"
+#include "src/node/peers/nodes.h"
 
 namespace kraken::node {
 namespace {
@@ -44,9 +44,9 @@ Result<> write_last_mode(const config::NodeConfig& config, bool is_upgrading) {
   return {};
 }
 
-net::Task<admin::NodeAnswers<admin::PeerSummary>> ask_for_settings(const admin::StatusDeps& cluster) {
+net::Task<peers::Responses<admin::PeerSummary>> ask_for_settings(const admin::StatusDeps& cluster) {
   admin::PeerSummary own{.settings = cluster.settings()};
-  return admin::ask_nodes(cluster, api::kStatus.peer(api::Status::OfAgents()), admin::ready(std::move(own)));
+  return cluster.nodes->call_all(api::kStatus.peer(api::Status::OfAgents()), peers::ready(std::move(own)));
 }
 
 Result<> check_against_record(const config::Access& access, bool is_closed) {

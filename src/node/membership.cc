@@ -69,22 +69,22 @@ Result<> Membership::set_hashstate(const config::NodeConfig& config, group::Node
   return taken;
 }
 
-std::vector<admin::StatusMember> Membership::status_members() const {
-  std::vector<admin::StatusMember> members;
+std::vector<peers::Member> Membership::members() const {
+  std::vector<peers::Member> all;
   const auto ring = ring_.get();
   for (const ring::Member& member : ring->members())
-    members.push_back(
+    all.push_back(
         {.label = member.label, .host = ring_.host_of(member.label).value_or(member.host), .weight = member.weight});
   const std::scoped_lock lock(mutex_);
   for (const auto& [label, member] : left_)
-    members.push_back({.label = label, .host = member.host, .weight = member.weight, .leaves = true});
-  return members;
+    all.push_back({.label = label, .host = member.host, .weight = member.weight, .leaves = true});
+  return all;
 }
 
 std::vector<std::string> Membership::node_addresses() const {
   std::vector<std::string> addresses = runtime_.own_address->now().listen.own;
   for (const config::Member& member : hashstate()) addresses.push_back(member.host);
-  for (const admin::StatusMember& member : status_members()) addresses.push_back(member.host);
+  for (const peers::Member& member : members()) addresses.push_back(member.host);
   return addresses;
 }
 

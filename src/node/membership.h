@@ -10,7 +10,7 @@
 
 #include "consensus/group/node.h"
 #include "src/core/ring/current.h"
-#include "src/node/health/status.h"
+#include "src/node/peers/nodes.h"
 #include "src/node/runtime.h"
 
 namespace kraken::node {
@@ -29,7 +29,8 @@ class Membership {
   std::vector<config::Member> hashstate() const;
   Result<> set_hashstate(const config::NodeConfig& config, group::Node& groups);
   std::string own_host() const { return ring_.host_of(runtime_.label).value_or(config_.node.host); }
-  std::vector<admin::StatusMember> status_members() const;
+  /// Those of the ring, and those that are leaving it.
+  std::vector<peers::Member> members() const;
   std::vector<std::string> node_addresses() const;
   /// Forgets a removed node that no longer responds. Returns false if `adopted` still needs it.
   bool forget_left(const std::string& label, const group::AdoptedRing& adopted);

@@ -6,7 +6,7 @@
 #include <functional>
 #include <memory>
 
-#include "src/base/message.h"
+#include "src/core/backend_pause.h"
 #include "src/net/task.h"
 
 namespace kraken::backend {
@@ -20,15 +20,7 @@ class Pauses {
     std::string login = {};
   };
 
-  /// A pause on its way to the other nodes.
-  struct Notice {
-    std::string key;
-    std::uint32_t milliseconds = 0;
-    std::uint32_t refusals = 0;  // 0: a request was accepted again
-    std::uint32_t code = 0;
-    std::string detail;
-    void fields(this auto& s, auto each) { KR_REQUIRED(key, milliseconds, refusals, code, detail) }
-  };
+  using Notice = BackendPause;
 
   Pauses();
   /// The same pauses, with keys that are apart from other backends'.

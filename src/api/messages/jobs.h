@@ -14,8 +14,8 @@ namespace kraken::jobs {
 
 enum class State : std::uint8_t { kPending, kRunning, kSuccess, kFail, kCancelled };
 std::string name(State state);
-void to_json(nlohmann::json& json, State state);
-void from_json(const nlohmann::json& json, State& state);
+void to_json(nlohmann::ordered_json& json, State state);
+void from_json(const nlohmann::ordered_json& json, State& state);
 
 /// One run of a job.
 struct Record {
@@ -36,6 +36,9 @@ struct Record {
   bool is_listed = true;  // false for a short query, which is neither stored nor listed
 
   bool is_active() const { return state <= State::kRunning; }
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(by, counts, done, dry_run, error, id, kind, node, phase, started_ms, state, subject, total, updated_ms)
+  }
 };
 
 /// Removes and returns the ended runs of each kind beyond the first ten.
@@ -48,42 +51,17 @@ struct ScheduleStatus {
   std::int64_t last_ms = 0;  // of the shard whose last run is the oldest; 0: never
   std::int64_t next_ms = 0;
   std::string paused;  // the reason, if it is
+  void fields(this auto& s, auto each) { KR_REQUIRED(interval_ms, kind, last_ms, next_ms, paused, subject) }
 };
 
 struct Listing {
   std::vector<Record> jobs;  // newest first
   std::vector<ScheduleStatus> schedules;
+  void fields(this auto& s, auto each) { KR_REQUIRED(jobs, schedules) }
 };
-
-/// For Record and Listing. A missing field is an error.
-template <class Message>
-Result<Message> decode(std::string_view text);
-template <class Message>
-std::string encode(const Message& message);
 
 inline std::int64_t unix_ms(const Clock& clock) {
   return clock.wall().time_since_epoch() / std::chrono::milliseconds(1);
 }
 
 }  // namespace kraken::jobs
-
-namespace kraken {
-
-template <>
-inline std::string message_text(const jobs::Record& message, int /*indent*/) {
-  return jobs::encode(message);
-}
-template <>
-inline std::string message_text(const jobs::Listing& message, int /*indent*/) {
-  return jobs::encode(message);
-}
-template <>
-inline Result<jobs::Record> parse_message(std::string_view text) {
-  return jobs::decode<jobs::Record>(text);
-}
-template <>
-inline Result<jobs::Listing> parse_message(std::string_view text) {
-  return jobs::decode<jobs::Listing>(text);
-}
-
-}  // namespace kraken

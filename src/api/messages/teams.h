@@ -1,7 +1,9 @@
 #pragma once
-// The JSON of this folder's routes and rows. Threads: plain values.
+// The JSON of the routes and rows of src/node/teams. Threads: plain values.
 
-#include "src/node/access/robots.h"
+#include <optional>
+
+#include "src/api/messages/robot.h"
 
 namespace kraken::teams {
 

@@ -7,14 +7,15 @@
 
 namespace kraken::access {
 
-std::string Robot::rotate(WallTime now, Duration overlap) {
+std::string rotate_secret(Robot& robot, WallTime now, Duration overlap) {
   std::string random(32, '\0');
   random_bytes(std::as_writable_bytes(std::span(random)));
   std::string secret = std::string(Robots::kSecretPrefix) + to_hex(random);
+  auto& secrets = robot.secrets;
   secrets.resize(std::min<std::size_t>(secrets.size(), 1));
   for (RobotSecret& old : secrets) old.until = std::min<WallTime>(old.until, now + overlap);
-  expires = now + std::chrono::seconds(ttl_s);
-  secrets.insert(secrets.begin(), {Digest::of(secret).hex(), expires});
+  robot.expires = now + std::chrono::seconds(robot.ttl_s);
+  secrets.insert(secrets.begin(), {Digest::of(secret).hex(), robot.expires});
   return secret;
 }
 
@@ -24,7 +25,8 @@ void Robots::set(const std::string& name, std::optional<Robot> robot) {
     for (const RobotSecret& secret : old.mapped().robot.secrets) names_by_hash_.erase(secret.hash);
   if (!robot) return;
   for (const RobotSecret& secret : robot->secrets) names_by_hash_[secret.hash] = name;
-  auto rules = std::make_shared<const Rules>(Rules::make({robot->rule()}).value_or(Rules()));
+  const config::AccessRule rule{robot->on, {std::string(kRobotPrefix) + robot->name}, robot->may};
+  auto rules = std::make_shared<const Rules>(Rules::make({rule}).value_or(Rules()));
   by_name_.emplace(name, Entry{*std::move(robot), std::move(rules)});
 }
 

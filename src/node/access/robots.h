@@ -4,33 +4,13 @@
 #include <memory>
 #include <mutex>
 
-#include "src/base/clock.h"
-#include "src/base/message.h"
+#include "src/api/messages/robot.h"
 #include "src/node/access/rules.h"
 
 namespace kraken::access {
 
-struct RobotSecret {
-  std::string hash{};  // SHA-256
-  WallTime until{};
-  void fields(this auto& s, auto each) { KR_REQUIRED(hash, until) }
-};
-
-struct Robot {
-  std::string name{}, creator{};
-  std::vector<std::string> may{}, on{};
-  std::uint64_t ttl_s = 0;
-  WallTime expires{};
-  std::string last_used{};             // a day in UTC
-  std::vector<RobotSecret> secrets{};  // the current one, then the one that it replaced
-
-  config::AccessRule rule() const { return {on, {std::string(kRobotPrefix) + name}, may}; }
-  /// Restarts the lifetime and returns a new secret. The previous one stays valid for `overlap` at most.
-  std::string rotate(WallTime now, Duration overlap);
-  void fields(this auto& s, auto each) {
-    KR_REQUIRED(name, creator, may, on, ttl_s, expires, last_used) KR_SPARSE(secrets)
-  }
-};
+/// Restarts the robot's lifetime and returns a new secret. The previous one stays valid for `overlap` at most.
+std::string rotate_secret(Robot& robot, WallTime now, Duration overlap);
 
 class Robots {
  public:

@@ -4,7 +4,7 @@
 #include <functional>
 
 #include "config/config.h"
-#include "src/core/ring/current.h"
+#include "src/api/messages/fleet.h"
 #include "src/net/task.h"
 #include "src/node/backup/records.h"
 #include "src/registry/content/store.h"
@@ -18,6 +18,7 @@ namespace http { class Client; }
 namespace kv { class Store; }
 namespace metadata { class Client; }
 namespace jobs { class Run; class Runner; }
+namespace peers { class Nodes; }
 namespace remotes { class Comparison; class Replication; }
 namespace tasks { class Retention; }
 // clang-format on
@@ -25,15 +26,7 @@ namespace tasks { class Retention; }
 
 namespace kraken::backup {
 
-struct AgentAddress {
-  std::string host;
-  std::uint16_t port = 0;
-
-  void fields(this auto& s, const auto& each) {
-    each("host", s.host);
-    each("port", s.port);
-  }
-};
+using api::AgentAddress;
 
 struct Cluster {
   const config::NodeConfig& config;
@@ -50,9 +43,9 @@ struct Cluster {
   remotes::Comparison& comparison;
   const tasks::Retention& retention;
   jobs::Runner& runner;
-  http::Client& internal;  // to nodes and agents
+  http::Client& internal;  // to agents, and to this node's own ports
   http::Client& external;
-  ring::Addresses admin_addresses;
+  const peers::Nodes& nodes;
   std::function<net::Task<>(Digest, std::string backend)> write_back;
 };
 

@@ -5,9 +5,9 @@
 #include "consensus/group/node.h"
 #include "http/errors.h"
 #include "src/api/admin.h"
-#include "src/node/blobs/forward.h"
 #include "src/node/blobs/reading/reader.h"
 #include "src/node/blobs/receiving/uploads.h"
+#include "src/node/peers/nodes.h"
 #include "src/node/replication/content.h"
 #include "storage/backend/backends.h"
 
@@ -22,10 +22,8 @@ bool serves(const group::Node& groups, ShardId shard) {
 }
 
 net::Task<Part> export_remote(Job& job, std::string label, ShardId shard, Rows which) {
-  KR_CO_TRY(auto request, node_request(job.cluster, label,
-                                       api::kBackup.export_shard({shard.value(), std::to_underlying(which)}).target));
-  request.timeout = std::chrono::minutes(10);
-  KR_CO_TRY(auto response, co_await send_request(job, std::move(request)));
+  auto request = api::kBackup.export_shard({shard.value(), std::to_underlying(which)});
+  KR_CO_TRY(auto response, co_await job.cluster.nodes.open(std::move(label), std::move(request)));
   co_return co_await spool(job, stream_of(std::move(response)));
 }
 
@@ -155,24 +153,6 @@ net::Task<> upload_blob(Job& job, Stream content, blobs::UploadHints hints) {
   }
   std::ignore = co_await blobs.uploads.cancel_upload(id);  // it may have ended already
   co_return std::unexpected(appended ? committed.error() : appended.error());
-}
-
-Result<http::ClientRequest> node_request(const Cluster& cluster, const std::string& label, std::string target) {
-  const auto address = cluster.admin_addresses(label);
-  if (!address) return fail(Code::kUnavailable, "the address of node {} is unknown", label);
-  http::ClientRequest request;
-  request.host = address->host;
-  request.port = address->port;
-  request.target = address->by_way ? blobs::passed_on(label, target) : std::move(target);
-  return request;
-}
-
-net::Task<http::ClientResponse> send_request(Job& job, http::ClientRequest request) {
-  const std::string what = request.host + request.target;
-  KR_CO_TRY(auto response, co_await job.cluster.internal.send(std::move(request)));
-  if (response.status == 200) co_return response;
-  const auto body = co_await response.read_all(64 << 10);
-  co_return std::unexpected(http::error_from(response.status, body.value_or(""), what));
 }
 
 Stream stream_of(http::ClientResponse response) {

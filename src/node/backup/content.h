@@ -23,9 +23,6 @@ net::Task<Stream> read_blob(Job& job, const BlobRecord& blob);
 /// Pushes a blob as a client would. REQUIRES: `hints` has its digest and size.
 net::Task<> upload_blob(Job& job, Stream content, blobs::UploadHints hints);
 
-Result<http::ClientRequest> node_request(const Cluster& cluster, const std::string& label, std::string target);
-/// To a node or agent. Any status but 200 is an error.
-net::Task<http::ClientResponse> send_request(Job& job, http::ClientRequest request);
 Stream stream_of(http::ClientResponse response);
 
 }  // namespace kraken::backup

@@ -3,25 +3,16 @@
 #include "src/api/admin.h"
 #include "src/node/backup/content.h"
 #include "src/node/blobs/upkeep/hash_scrubber.h"
+#include "src/node/peers/nodes.h"
 
 namespace kraken::backup {
-namespace {
-
-net::Task<std::string> post_to_node(Job& job, std::string label, std::string target, Duration timeout) {
-  KR_CO_TRY(auto request, node_request(job.cluster, label, std::move(target)));
-  request.method = http::Method::kPost;
-  request.timeout = timeout;
-  KR_CO_TRY(auto response, co_await send_request(job, std::move(request)));
-  co_return co_await response.read_all(1024);
-}
-
-}  // namespace
 
 net::Task<std::string> CopyChecker::ask(std::string label, Digest digest, std::uint64_t bytes) {
-  const Duration timeout = std::chrono::seconds(120 + (bytes >> 20));  // for a disk that reads 1 MB/s
-  if (label != job_.cluster.label)
-    co_return co_await post_to_node(job_, label, api::kRepair.scrub_blob({digest.str(), job_.request.dry_run}).target,
-                                    timeout);
+  if (label != job_.cluster.label) {
+    auto request = api::kRepair.scrub_blob({digest.str(), job_.request.dry_run});
+    request.limits.timeout = std::chrono::seconds(120 + (bytes >> 20));  // for a disk that reads 1 MB/s
+    co_return co_await job_.cluster.nodes.call(std::move(label), std::move(request));
+  }
   KR_CO_TRY(const auto found, co_await job_.cluster.scrubber.check(digest, !job_.request.dry_run));
   co_return std::string(name(found));
 }

@@ -1,7 +1,9 @@
-#include "http/url.h"
+#include "src/api/request_for.h"
+#include "src/api/uber.h"
 #include "src/node/backup/content.h"
 #include "src/node/backup/digest_set.h"
 #include "src/node/backup/operations.h"
+#include "src/node/peers/nodes.h"
 
 namespace kraken::backup {
 namespace {
@@ -11,17 +13,21 @@ struct TestPulls {
   Job& job;
   DigestSet pulled = {};
 
-  net::Task<http::ClientResponse> get(std::uint16_t port, std::string target) {
+  net::Task<http::ClientResponse> get(std::uint16_t port, api::Request call) {
     http::ClientRequest request;
     request.host = job.cluster.config.node.host;
     request.port = port;
-    request.target = std::move(target);
-    return send_request(job, std::move(request));
+    request.target = call.target;
+    KR_CO_TRY(auto response, co_await job.cluster.internal.send(std::move(request)));
+    if (response.status == 200) co_return response;
+    KR_CO_TRY(const http::Answer answer, co_await peers::read_failure(std::move(response)));
+    co_return std::unexpected(api::error_of(answer, job.cluster.config.node.host + call.target));
   }
 
-  net::Task<> pull(const Repository& repository, std::string kind, Digest digest) {
-    KR_CO_TRY(auto response, co_await get(job.cluster.config.proxy.port,
-                                          fmt::format("/v2/{}/{}/{}", repository.str(), kind, digest.str())));
+  net::Task<> pull(const Repository& repository, const api::Route& route, Digest digest) {
+    const char* const name = route.action == api::kReadManifest ? "reference" : "digest";
+    const api::Request call = api::request_for(route, {{"name", repository.str()}, {name, digest.str()}});
+    KR_CO_TRY(auto response, co_await get(job.cluster.config.proxy.port, call));
     co_return co_await consume(job, verified(job, stream_of(std::move(response)), digest, UINT64_MAX));
   }
 
@@ -30,7 +36,8 @@ struct TestPulls {
     for (const Digest& digest : manifest.blobs()) {
       const bool is_manifest = digest == manifest.digest && !manifest.media_type.empty();
       if (!is_manifest && (pulled.contains(digest) || !in_batch.insert(digest).second)) continue;
-      const auto done = co_await pull(manifest.repository, is_manifest ? "manifests" : "blobs", digest);
+      const auto done = co_await pull(manifest.repository,
+                                      is_manifest ? api::kRegistry.get_manifest : api::kRegistry.get_blob, digest);
       if (done) pulled.insert(digest);
       if (!done && !(manifest.imported && done.error().code == Code::kNotFound)) co_return done;
     }
@@ -40,8 +47,8 @@ struct TestPulls {
 
   net::Task<> resolve(const TagRecord& tag) {
     if (tag.deleted || !tag.digest) co_return Result<>();
-    KR_CO_TRY(auto response,
-              co_await get(job.cluster.config.build_index.port, "/tags/" + http::query_escape(tag.name())));
+    const api::Request call = api::request_for(api::kBuildIndex.get_tag, {{"tag", tag.name()}});
+    KR_CO_TRY(auto response, co_await get(job.cluster.config.build_index.port, call));
     KR_CO_TRY(const std::string digest, co_await response.read_all(1024));
     if (digest == tag.digest->str()) co_return Result<>();
     co_return fail(Code::kCorrupt, "{} was restored as {} instead of {}", tag.name(), digest, tag.digest->str());

@@ -1,11 +1,13 @@
 #include "consensus/group/identity.h"
 #include "src/api/admin.h"
+#include "src/api/uber.h"
 #include "src/node/backup/content.h"
 #include "src/node/backup/copies.h"
 #include "src/node/backup/damage.h"
 #include "src/node/backup/operations.h"
 #include "src/node/backup/state.h"
 #include "src/node/blobs/upkeep/placement.h"
+#include "src/node/peers/agents.h"
 #include "storage/backend/backends.h"
 #include "storage/kv/store.h"
 
@@ -128,26 +130,11 @@ class Refill {
     co_return co_await upload(blob, std::move(stream), *size);
   }
 
-  static http::ClientRequest agent_request(const AgentAddress& agent, std::string target) {
-    http::ClientRequest request;
-    request.host = agent.host;
-    request.port = agent.port;
-    request.target = std::move(target);
-    request.servers = net::Servers::kNamedOrAgents;
-    return request;
-  }
-
   net::Task<> from_agent(const Needed& blob, const AgentAddress& agent) {
-    KR_CO_TRY(auto response, co_await send_request(job_, agent_request(agent, "/x/cache/" + blob.digest.str())));
+    KR_CO_TRY(auto response,
+              co_await peers::open_at_agent(job_.cluster.internal, agent, api::kAgentApi.get_cached({blob.digest})));
     const std::uint64_t size = response.content_length.value_or(0);
     co_return co_await upload(blob, stream_of(std::move(response)), size);
-  }
-
-  net::Task<Json> fetch_json(Result<http::ClientRequest> request) {
-    KR_CO_CHECK(request);
-    KR_CO_TRY(auto response, co_await send_request(job_, *std::move(request)));
-    KR_CO_TRY(const std::string body, co_await response.read_all(8 << 20));
-    co_return parse_json(body);
   }
 
   net::Task<> ask_agents() {
@@ -155,9 +142,13 @@ class Refill {
     std::vector<AgentAddress> agents;
     const auto ring = job_.cluster.blobs.ring();
     for (const auto& node : ring->members()) {  // each agent reports to one node
-      const auto answer = co_await fetch_json(node_request(job_.cluster, node.label, api::kBackup.agents().target));
-      if (const auto known = decode_json<std::vector<AgentAddress>>(answer.value_or(Json())))
-        agents.insert(agents.end(), known->begin(), known->end());
+      const auto known = co_await job_.cluster.nodes.call(node.label, api::kBackup.agents());
+      if (known) {
+        agents.insert(agents.end(), known->agents.begin(), known->agents.end());
+      } else {
+        KR_CO_CHECK(
+            co_await job_.note(fmt::format("cannot list the agents of node {}: {}", node.label, known.error().detail)));
+      }
     }
     if (agents.empty())
       KR_CO_CHECK(co_await job_.note("no agent has reported to the cluster yet; they do so every 30 seconds"));
@@ -168,20 +159,17 @@ class Refill {
   net::Task<> ask_agent(const AgentAddress& agent) {
     ++job_.progress.items;
     for (Digest last; lost_.upper_bound(last) != lost_.end();) {
-      std::string wanted;
+      api::DigestLines wanted;
       auto next = lost_.upper_bound(last);
       for (std::size_t i = 0; i < kDigestsPerRequest && next != lost_.end(); ++i, ++next) {
         last = next->first;
-        wanted += last.str() + "\n";
+        wanted.digests.push_back(last);
       }
-      http::ClientRequest request = agent_request(agent, "/x/cache");
-      request.method = http::Method::kPost;
-      request.body = std::move(wanted);
-      const auto answer = co_await fetch_json(std::move(request));
+      const auto answer =
+          co_await peers::call_agent(job_.cluster.internal, agent, api::kAgentApi.which_cached({}, wanted));
       if (!answer)
         co_return co_await job_.note(fmt::format("cannot ask agent {}: {}", agent.host, answer.error().detail));
-      const auto offered = decode_json<std::vector<Digest>>(*answer).value_or(std::vector<Digest>());
-      for (const Digest& digest : offered) {
+      for (const Digest& digest : answer->digests) {
         KR_CO_TRY(const auto turn,
                   co_await downloading_.acquire(std::chrono::hours(24)));  // many agents offer the same blob
         const auto blob = lost_.find(digest);

@@ -72,9 +72,7 @@ void Service::add_routes(http::Router& router, std::function<std::vector<AgentAd
   serve(api::kRepair.scrub_node, scrub_node);
   serve(api::kRepair.scrub_blob, scrub_blob);
   serve(api::kBackup.export_shard, std::bind_front(get_shard, std::ref(pool_)));
-  serve(api::kBackup.agents, [agents](const Cluster&, http::Exchange& exchange) {
-    return api::reply_json(exchange, json_text(encode_json(agents())));
-  });
+  serve(api::kBackup.agents, [agents](const Cluster&) { return api::AgentAddresses{agents()}; });
 }
 
 }  // namespace kraken::backup

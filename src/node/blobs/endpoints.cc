@@ -1,10 +1,6 @@
 #include "src/node/blobs/endpoints.h"
 
-#include <charconv>
-#include <vector>
-
-#include "http/errors.h"
-#include "src/api/uber.h"
+#include "src/api/binder.h"
 #include "src/node/blobs/backends/backend_cache.h"
 #include "src/node/blobs/reading/describer.h"
 #include "src/node/blobs/reading/hash_stream.h"
@@ -19,203 +15,107 @@
 namespace kraken::blobs {
 namespace {
 
-constexpr std::uint64_t kPatienceMax = 60'000;
+using api::BetweenNodes;
+using api::FromStore;
 
-using Inner = std::function<net::Task<void>(http::Exchange&)>;
+http::Headers store_headers(const StoreId& store) { return api::write_response(FromStore{store}).headers; }
 
-/// Answers an error with its code, so that the other end has the same one.
-http::Handler internal(Inner inner) {
-  return [inner = std::move(inner)](http::Exchange& exchange) -> net::Task<void> {
-    static constexpr auto kRun = [](const Inner* run, http::Exchange* at) -> net::Task<void> {
-      auto done = co_await (*run)(*at);
-      if (done || at->started()) co_return done;
-      const Error& error = done.error();
-      const int status = error.code == Code::kPending ? 202 : http::status_of(error.code);
-      http::Headers headers{{"Content-Type", "text/plain; charset=utf-8"},
-                            {std::string(kCodeHeader), std::to_string(static_cast<unsigned>(error.code))}};
-      http::add_refusal(headers, error);
-      std::string body = error.detail;
-      auto replied = co_await at->reply(status, std::move(headers), std::move(body));
-      co_return replied;
-    };
-    return kRun(&inner, &exchange);
-  };
+net::Task<FromStore> when_done(Service& service, net::Task<> work) {
+  KR_CO_CHECK(co_await std::move(work));
+  co_return FromStore{service.store_id()};
 }
 
-Result<std::uint64_t> number(std::string_view key, std::string_view text) {
-  std::uint64_t value = 0;
-  const auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (ec != std::errc() || end != text.data() + text.size()) {
-    return fail(Code::kInvalidArgument, "{} is not a number: \"{:.40}\"", key, text);
-  }
-  return value;
+net::Task<api::StoreState> serve_store(Service& service) {
+  const auto room = co_await service.disk.has_room_here();
+  co_return api::StoreState{.store = service.store_id(), .is_full = room && !*room, .evicts = service.disk.evicts()};
 }
 
-Result<std::uint64_t> number(const http::RequestHead& head, std::string_view key) {
-  const auto text = head.query(key);
-  if (!text) return fail(Code::kInvalidArgument, "missing query parameter {}", key);
-  return number(key, *text);
+net::Task<> serve_have(Service& service, http::Exchange& exchange, BetweenNodes::Blob request) {
+  KR_CO_TRY(const Held held, co_await service.replicas.have_here(request.digest));
+  KR_CO_CHECK(co_await exchange.start(200, store_headers(held.store), held.bytes));
+  co_return co_await exchange.finish();
 }
 
-Result<std::string> text(const http::RequestHead& head, std::string_view key) {
-  auto value = head.query(key);
-  if (!value || value->empty()) return fail(Code::kInvalidArgument, "missing query parameter {}", key);
-  return *std::move(value);
-}
-
-http::Headers store_headers(const StoreId& store) { return {{std::string(kStoreHeader), store.str()}}; }
-
-net::Task<void> have(Service& service, http::Exchange& exchange) {
-  KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
-  KR_CO_TRY(const Held held, co_await service.replicas.have_here(digest));
-  http::Headers headers = store_headers(held.store);
-  KR_CO_CHECK(co_await exchange.start(200, std::move(headers), held.bytes));
-  auto finished = co_await exchange.finish();
-  co_return finished;
-}
-
-net::Task<void> get(Service& service, http::Exchange& exchange) {
-  KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
-  KR_CO_TRY(const std::uint64_t offset, number(exchange.request(), "offset"));
-  KR_CO_TRY(const std::uint64_t length, number(exchange.request(), "length"));
-  KR_CO_TRY(auto source, co_await service.stored.open_local(digest, offset, length));
+net::Task<> serve_get(Service& service, http::Exchange& exchange, BetweenNodes::Read request) {
+  KR_CO_TRY(auto source, co_await service.stored.open_local(request.digest, request.offset, request.length));
   co_return co_await content::Sender(exchange, *source).reply(200, store_headers(service.store_id()));
 }
 
-net::Task<void> reply_store(http::Exchange& exchange, StoreId store) {
-  auto replied = co_await exchange.reply(200, store_headers(store), std::string());
-  co_return replied;
+net::Task<FromStore> serve_stage(Service& service, http::Exchange& exchange, BetweenNodes::Stage request) {
+  if (request.name.empty()) co_return fail(Code::kInvalidArgument, "missing transfer parameter");
+  api::BlobHead head;
+  KR_CO_CHECK(api::read_headers(exchange.request().headers, head));
+  const auto bytes = head.has_midstates ? head.bytes : exchange.request().content_length;
+  const Framing framing = head.has_midstates ? Framing::kWithMidstates : Framing::kPlain;
+  const auto reserve = head.is_fetched ? blob::Reserve::kHalf : blob::Reserve::kKept;
+  KR_CO_CHECK(
+      co_await service.replicas.stage_here(request.name, request.digest, bytes, body_of(exchange), framing, reserve));
+  co_return FromStore{service.store_id()};
 }
 
-net::Task<void> store(Service& service, http::Exchange& exchange) {
+net::Task<FromStore> serve_place(Service& service, BetweenNodes::Place request) {
+  KR_CO_TRY(const StoreId store, co_await service.replicas.place_here(request.name, request.digest));
+  co_return FromStore{store};
+}
+
+net::Task<FromStore> serve_put(Service& service, http::Exchange& exchange, BetweenNodes::Put request) {
+  const BetweenNodes::Stage stage{request.transfer, request.digest};
+  KR_CO_CHECK(co_await serve_stage(service, exchange, stage));
+  const BetweenNodes::Place place{request.transfer, request.digest};
+  co_return co_await serve_place(service, place);
+}
+
+FromStore serve_discard(Service& service, const api::ByName& transfer) {
+  service.replicas.discard(transfer.name);
+  return {service.store_id()};
+}
+
+net::Task<FromStore> serve_fetch(Service& service, const BetweenNodes::Blob& request) {
+  return when_done(service, service.placement.ensure_local(request.digest));
+}
+
+net::Task<FromStore> serve_let_go(Service& service, const BetweenNodes::LetGo& request) {
+  return when_done(service, service.replicas.let_go_here(request.digest, request.epoch));
+}
+
+net::Task<FromStore> serve_write_back(Service& service, const BetweenNodes::WriteBack& request) {
+  return when_done(service, service.cache.write_back_here(request.digest, request.place));
+}
+
+net::Task<FromStore> serve_refresh(Service& service, const BetweenNodes::Refresh& request) {
+  constexpr std::uint64_t kPatienceMsMax = 60'000;
+  const std::chrono::milliseconds patience(std::min(request.patience_ms, kPatienceMsMax));
+  return when_done(service, service.cache.refresh_here(request.name, request.digest, patience));
+}
+
+net::Task<FromStore> serve_copy(Service& service, const BetweenNodes::Copy& request) {
+  return when_done(service, service.copies.copy_here(request.name, request.digest, request.transfer));
+}
+
+net::Task<FromStore> serve_release(Service& service, BetweenNodes::Release request) {
+  std::vector<Digest> digests = std::move(request.also.items);
+  digests.insert(digests.begin(), request.digest);
+  return when_done(service, service.collector.release_here(std::move(digests)));
+}
+
+net::Task<> serve_coming(Service& service, http::Exchange& exchange, BetweenNodes::Coming request) {
+  KR_CO_TRY(auto source,
+            co_await service.cache.open_coming_here(request.name, request.digest, request.offset, request.length));
   http::Headers headers = store_headers(service.store_id());
-  const auto room = co_await service.disk.has_room_here();
-  if (room && !*room) headers.add(std::string(kFullHeader), "1");
-  if (service.disk.evicts()) headers.add(std::string(kEvictsHeader), "1");
-  auto replied = co_await exchange.reply(200, std::move(headers), std::string());
-  co_return replied;
-}
-
-net::Task<void> stage_body(Service& service, http::Exchange& exchange, std::string transfer, std::optional<Digest> digest) {
-  const http::RequestHead& head = exchange.request();
-  const auto reserve = head.headers.has(kFetchedHeader) ? blob::Reserve::kHalf : blob::Reserve::kKept;
-  if (!head.headers.has(kMidstatesHeader)) co_return co_await service.replicas.stage_here(std::move(transfer), digest, head.content_length, body_of(exchange), Framing::kPlain, reserve);
-  std::optional<std::uint64_t> bytes;
-  if (head.headers.has(kBlobBytesHeader)) {
-    KR_CO_TRY(bytes, number(kBlobBytesHeader, head.headers.first(kBlobBytesHeader)));
-  }
-  co_return co_await service.replicas.stage_here(std::move(transfer), digest, bytes, body_of(exchange), Framing::kWithMidstates, reserve);
-}
-
-net::Task<void> put(Service& service, http::Exchange& exchange) {
-  KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
-  KR_CO_TRY(const std::string transfer, text(exchange.request(), "transfer"));
-  KR_CO_CHECK(co_await stage_body(service, exchange, transfer, digest));
-  KR_CO_TRY(const StoreId store, co_await service.replicas.place_here(transfer, digest));
-  auto replied = co_await reply_store(exchange, store);
-  co_return replied;
-}
-
-net::Task<void> stage(Service& service, http::Exchange& exchange) {
-  std::optional<Digest> digest;
-  if (const auto written = exchange.request().query("digest")) {
-    KR_CO_TRY(digest, Digest::parse(*written));
-  }
-  KR_CO_CHECK(co_await stage_body(service, exchange, exchange.param(0), digest));
-  auto replied = co_await reply_store(exchange, service.store_id());
-  co_return replied;
-}
-
-net::Task<void> place(Service& service, http::Exchange& exchange) {
-  KR_CO_TRY(const std::string written, text(exchange.request(), "digest"));
-  KR_CO_TRY(const Digest digest, Digest::parse(written));
-  KR_CO_TRY(const StoreId store, co_await service.replicas.place_here(exchange.param(0), digest));
-  auto replied = co_await reply_store(exchange, store);
-  co_return replied;
-}
-
-net::Task<void> discard(Service& service, http::Exchange& exchange) {
-  service.replicas.discard(exchange.param(0));
-  auto replied = co_await reply_store(exchange, service.store_id());
-  co_return replied;
-}
-
-net::Task<void> fetch(Service& service, http::Exchange& exchange) {
-  KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
-  KR_CO_CHECK(co_await service.placement.ensure_local(digest));
-  auto replied = co_await reply_store(exchange, service.store_id());
-  co_return replied;
-}
-
-net::Task<void> let_go(Service& service, http::Exchange& exchange) {
-  KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
-  KR_CO_TRY(const std::uint64_t epoch, number(exchange.request(), "epoch"));
-  KR_CO_CHECK(co_await service.replicas.let_go_here(digest, epoch));
-  auto replied = co_await reply_store(exchange, service.store_id());
-  co_return replied;
-}
-
-net::Task<void> write_back(Service& service, http::Exchange& exchange) {
-  KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
-  KR_CO_TRY(std::string place, text(exchange.request(), "place"));
-  KR_CO_CHECK(co_await service.cache.write_back_here(digest, std::move(place)));
-  co_return co_await reply_store(exchange, service.store_id());
-}
-
-net::Task<void> refresh(Service& service, http::Exchange& exchange) {
-  KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
-  std::string name = exchange.request().query("namespace").value_or("");
-  KR_CO_TRY(const std::uint64_t patience, number(exchange.request(), "patience_ms"));
-  KR_CO_CHECK(co_await service.cache.refresh_here(std::move(name), digest, std::chrono::milliseconds(std::min(patience, kPatienceMax))));
-  co_return co_await reply_store(exchange, service.store_id());
-}
-
-net::Task<void> coming(Service& service, http::Exchange& exchange) {
-  KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
-  std::string name = exchange.request().query("namespace").value_or("");
-  KR_CO_TRY(const std::uint64_t offset, number(exchange.request(), "offset"));
-  std::optional<std::uint64_t> length;
-  if (exchange.request().query("length")) {
-    KR_CO_TRY(length, number(exchange.request(), "length"));
-  }
-  KR_CO_TRY(auto source, co_await service.cache.open_coming_here(std::move(name), digest, offset, length));
-  http::Headers headers = store_headers(service.store_id());
-  headers.add(std::string(kBlobBytesHeader), std::to_string(source->size()));
+  api::write_headers(api::BlobHead{.bytes = source->size()}, headers);
   co_return co_await content::Sender(exchange, *source).reply(200, std::move(headers));
 }
 
-net::Task<void> describe(Service& service, http::Exchange& exchange) {
-  const http::RequestHead& head = exchange.request();
-  KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
-  KR_CO_TRY(const std::uint64_t of, number(head, "of"));
-  KR_CO_TRY(const std::uint64_t known, number(head, "known"));
-  if (of > static_cast<std::uint64_t>(HashRequest::Of::kPush)) co_return fail(Code::kUnsupported, "unknown value of={}", of);
-  HashRequest request{head.query("namespace").value_or(""), digest, static_cast<HashRequest::Of>(of), {static_cast<std::uint32_t>(known), head.query("wait") == "1"}};
-  KR_CO_TRY(const TorrentInfo info, co_await service.describer.describe_here(request));
-  if (head.query("stream") == "1")
-    co_return co_await stream_hashes(exchange, info, [&](HashQuery query) { return service.describer.describe_here({request.name, digest, request.of, query}); });
+net::Task<> serve_hashes(Service& service, http::Exchange& exchange, BetweenNodes::Hashes request) {
+  if (request.of > std::to_underlying(HashRequest::Of::kPush))
+    co_return fail(Code::kUnsupported, "unknown value of={}", request.of);
+  const auto describe = [&](HashQuery query) {
+    return service.describer.describe_here(
+        {request.name, request.digest, static_cast<HashRequest::Of>(request.of), query});
+  };
+  KR_CO_TRY(const TorrentInfo info, co_await describe({request.known, request.wait.is_set}));
+  if (request.stream.is_set) co_return co_await stream_hashes(exchange, info, describe);
   co_return co_await exchange.reply(200, store_headers(service.store_id()), info.json());
-}
-
-net::Task<void> copy_from_swarm(Service& service, http::Exchange& exchange) {
-  KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
-  KR_CO_TRY(std::string transfer, text(exchange.request(), "transfer"));
-  KR_CO_CHECK(co_await service.copies.copy_here(exchange.request().query("namespace").value_or(""), digest, std::move(transfer)));
-  co_return co_await reply_store(exchange, service.store_id());
-}
-
-net::Task<void> release(Service& service, http::Exchange& exchange) {
-  KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
-  std::vector<Digest> digests{digest};
-  const std::string also(exchange.request().query("also").value_or(""));
-  for (std::size_t at = 0; at < also.size();) {
-    const std::size_t end = std::min(also.find(',', at), also.size());
-    KR_CO_TRY(digests.emplace_back(), Digest::parse(std::string_view(also).substr(at, end - at)));
-    at = end + 1;
-  }
-  KR_CO_CHECK(co_await service.collector.release_here(std::move(digests)));
-  auto replied = co_await reply_store(exchange, service.store_id());
-  co_return replied;
 }
 
 }  // namespace
@@ -225,24 +125,22 @@ BodyReader body_of(http::Exchange& exchange) {
 }
 
 void add_internal_routes(http::Router& router, Service& service) {
-  const auto add = [&](const http::Route& route, net::Task<void> (*handler)(Service&, http::Exchange&)) {
-    router.add(route, internal([&service, handler](http::Exchange& exchange) { return handler(service, exchange); }));
-  };
-  add(api::kBetweenNodes.store, store);
-  add(api::kBetweenNodes.have, have);
-  add(api::kBetweenNodes.get, get);
-  add(api::kBetweenNodes.put, put);
-  add(api::kBetweenNodes.fetch, fetch);
-  add(api::kBetweenNodes.let_go, let_go);
-  add(api::kBetweenNodes.write_back, write_back);
-  add(api::kBetweenNodes.refresh, refresh);
-  add(api::kBetweenNodes.coming, coming);
-  add(api::kBetweenNodes.hashes, describe);
-  add(api::kBetweenNodes.copy, copy_from_swarm);
-  add(api::kBetweenNodes.release, release);
-  add(api::kBetweenNodes.stage, stage);
-  add(api::kBetweenNodes.place, place);
-  add(api::kBetweenNodes.discard, discard);
+  const api::Binder serve(router, std::ref(service));
+  serve(api::kBetweenNodes.store, serve_store);
+  serve(api::kBetweenNodes.have, serve_have);
+  serve(api::kBetweenNodes.get, serve_get);
+  serve(api::kBetweenNodes.put, serve_put);
+  serve(api::kBetweenNodes.fetch, serve_fetch);
+  serve(api::kBetweenNodes.let_go, serve_let_go);
+  serve(api::kBetweenNodes.write_back, serve_write_back);
+  serve(api::kBetweenNodes.refresh, serve_refresh);
+  serve(api::kBetweenNodes.coming, serve_coming);
+  serve(api::kBetweenNodes.hashes, serve_hashes);
+  serve(api::kBetweenNodes.copy, serve_copy);
+  serve(api::kBetweenNodes.release, serve_release);
+  serve(api::kBetweenNodes.stage, serve_stage);
+  serve(api::kBetweenNodes.place, serve_place);
+  serve(api::kBetweenNodes.discard, serve_discard);
 }
 
 }  // namespace kraken::blobs

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "http/url.h"
+#include "src/api/uber.h"
 #include "storage/backend/egress_policy.h"
 #include "storage/backend/http_service.h"
 
@@ -24,6 +24,8 @@ bool may_differ(Code code) {
 
 }  // namespace
 
+http::ClientRequest to_stock(api::Request request) { return request_of(request.method, std::move(request.target)); }
+
 net::Task<http::ClientResponse> StockOrigins::ask(net::HostPort at, http::ClientRequest request) {
   request.host = at.host;
   request.port = at.port;
@@ -35,7 +37,7 @@ net::Task<http::ClientResponse> StockOrigins::ask(net::HostPort at, http::Client
 }
 
 net::Task<std::vector<net::HostPort>> StockOrigins::locations(net::HostPort origin, Digest digest) {
-  auto request = request_of(http::Method::kGet, fmt::format("/blobs/{}/locations", digest.str()));
+  auto request = to_stock(api::request_for(api::kOrigin.locations, {{"digest", digest.str()}}));
   KR_CO_TRY(auto response, co_await ask(origin, std::move(request)));
   KR_CO_TRY(const auto answer, co_await backend::accepted(std::move(response), origin.host));
   const std::string text = answer.headers.get("Origin-Locations").value_or("");
@@ -65,10 +67,10 @@ net::Task<void> StockOrigins::send(net::HostPort origin, std::string name, Diges
 net::Task<std::unique_ptr<backend::Download>> StockOrigins::open(net::HostPort origin, std::string name, Digest digest,
                                                                  std::uint64_t offset) {
   KR_CO_TRY(const auto places, co_await locations(std::move(origin), digest));
-  const std::string target = fmt::format("/namespace/{}/blobs/{}", http::path_escape(name), digest.str());
+  const auto download = api::request_for(api::kOrigin.get_blob, {{"ns", name}, {"digest", digest.str()}});
   Result<http::ClientResponse> answer = fail(Code::kNotFound, "no origin has {}", digest.str());
   for (const net::HostPort& place : places) {
-    answer = co_await ask(place, request_of(http::Method::kGet, target));
+    answer = co_await ask(place, to_stock(download));
     if (answer && answer->status == 202) {
       answer = fail(Code::kUnavailable, "{} is fetching {} from its backend", place.host, digest.str());
     } else if (answer) {
@@ -82,17 +84,19 @@ net::Task<std::unique_ptr<backend::Download>> StockOrigins::open(net::HostPort o
 
 net::Task<void> StockOrigins::send_to(net::HostPort at, std::string name, Digest digest, std::uint64_t size) {
   constexpr int kIsThere = 409;  // at any step: somebody else was quicker
-  std::string target = fmt::format("/namespace/{}/blobs/{}/uploads", http::path_escape(name), digest.str());
-  auto begin = request_of(http::Method::kPost, fmt::format("{}?size={}", target, size));
+  const auto step = [&](const api::Route& route, const char* key, const std::string& value) {
+    return to_stock(api::request_for(route, {{"ns", name}, {"digest", digest.str()}, {key, value}}));
+  };
+  auto begin = step(api::kOrigin.start_upload, "size", std::to_string(size));
   KR_CO_TRY(auto begun, co_await ask(at, std::move(begin)));
   if (begun.status == kIsThere) co_return Result<>();
   KR_CO_TRY(auto session, co_await backend::accepted(std::move(begun), at.host));
   KR_CO_CHECK(co_await session.read_all(kAnswerBytesMax));
-  target += fmt::format("/{}", session.headers.first("Location"));
+  const std::string uid(session.headers.first("Location"));
   for (std::uint64_t offset = 0; offset < size;) {
     const std::uint64_t bytes = std::min(kChunkBytes, size - offset);
     KR_CO_TRY(const auto source, co_await content_.open(digest, offset, bytes));
-    auto chunk = request_of(http::Method::kPatch, target);
+    auto chunk = step(api::kOrigin.patch_upload, "uid", uid);
     chunk.headers = {
         {"Content-Range", fmt::format("{}-{}", offset, offset + bytes)}};  // stock's end is behind the last
     chunk.body =
@@ -104,7 +108,7 @@ net::Task<void> StockOrigins::send_to(net::HostPort at, std::string name, Digest
     offset += bytes;
     bytes_.add(static_cast<double>(bytes));
   }
-  KR_CO_TRY(auto ended, co_await ask(at, request_of(http::Method::kPut, target)));
+  KR_CO_TRY(auto ended, co_await ask(at, step(api::kOrigin.commit_upload, "uid", uid)));
   if (ended.status == kIsThere) co_return Result<>();
   KR_CO_TRY(auto done, co_await backend::accepted(std::move(ended), at.host));
   KR_CO_CHECK(co_await done.read_all(kAnswerBytesMax));

@@ -6,12 +6,16 @@
 #include <vector>
 
 #include "http/client.h"
+#include "src/api/request_for.h"
 #include "src/base/metrics.h"
 #include "src/net/dial.h"
 #include "src/node/replication/content.h"
 #include "src/node/replication/server.h"
 
 namespace kraken::remotes {
+
+/// A request to one of Uber Kraken's routes, without its host.
+http::ClientRequest to_stock(api::Request request);
 
 class StockOrigins {
  public:

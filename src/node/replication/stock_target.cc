@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "http/url.h"
+#include "src/api/uber.h"
 #include "src/net/parallel.h"
 
 namespace kraken::remotes {
@@ -12,15 +12,13 @@ constexpr std::size_t kBlobsAtOnce = 4;
 constexpr int kDepthMax = 4;  // signatures of signatures
 constexpr std::size_t kAnswerBytesMax = 64 << 10;
 
-std::string tag_target(const std::string& tag) { return "/tags/" + http::path_escape(tag); }
-
 }  // namespace
 
 net::Task<std::optional<Digest>> StockTarget::find(Repository repository, std::string reference) {
   // Without a tag there is nothing to lack.
   if (const auto digest = Digest::parse(reference); digest) co_return *digest;
   const std::string name = fmt::format("{}:{}", repository.str(), reference);
-  auto request = request_of(http::Method::kGet, tag_target(name));
+  auto request = to_stock(api::request_for(api::kBuildIndex.get_tag, {{"tag", name}}));
   request.headers.set(std::string(kClusterHeader),
                       content_.metadata().here().cluster);  // else it counts as a pull there
   auto answer = co_await server_.ask_well(std::move(request), "");
@@ -41,7 +39,7 @@ net::Task<std::unique_ptr<backend::Download>> StockTarget::open(Repository repos
 }
 
 net::Task<net::HostPort> StockTarget::origin() {
-  KR_CO_TRY(auto answer, co_await server_.ask_well(request_of(http::Method::kGet, "/origin"), ""));
+  KR_CO_TRY(auto answer, co_await server_.ask_well(to_stock(api::Request(api::kBuildIndex.origin)), ""));
   KR_CO_TRY(const std::string text, co_await answer.read_all(kAnswerBytesMax));
   co_return net::parse_host_port(text);
 }
@@ -67,8 +65,8 @@ net::Task<void> StockTarget::send_tag(Value value, net::HostPort origin, int dep
   for (const Value& one : attached)
     if (one.tag && one.tag != value.tag) KR_CO_CHECK(co_await send_tag(one, origin, depth + 1));
 
-  auto put = request_of(http::Method::kPut,
-                        fmt::format("{}/digest/{}?replicate=true", tag_target(name), value.manifest->str()));
+  auto put = to_stock(api::request_for(api::kBuildIndex.put_tag,
+                                       {{"tag", name}, {"digest", value.manifest->str()}, {"replicate", "true"}}));
   put.headers.set(std::string(kClusterHeader), content_.metadata().here().cluster);
   if (value.version) put.headers.set(std::string(kTagVersionHeader), value.version->str());
   KR_CO_TRY(auto answer, co_await server_.ask_well(std::move(put), ""));

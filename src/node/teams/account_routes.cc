@@ -2,8 +2,8 @@
 
 #include "config/values.h"
 #include "http/request_info.h"
+#include "src/node/access/known_subjects.h"
 #include "src/node/metadata/settings.h"
-#include "src/node/servers/admin/cluster/subjects.h"
 #include "src/node/teams/routes.h"
 
 namespace kraken::teams {
@@ -47,7 +47,7 @@ Result<Applied> renew(Robot& robot, const RequestHead& head, const api::Teams::R
   KR_TRY(const auto ttl, period_of(request.ttl, "ttl", std::chrono::seconds(robot.ttl_s), 1s));
   KR_TRY(const auto overlap, period_of(request.overlap, "overlap", 0s, 0s));
   robot.ttl_s = static_cast<std::uint64_t>(ttl.count());
-  return Applied{.secret = robot.rotate(system_clock().wall(), overlap), .expires = robot.expires};
+  return Applied{.secret = access::rotate_secret(robot, system_clock().wall(), overlap), .expires = robot.expires};
 }
 
 net::Task<Applied> create_token(Context& context, const RequestHead& head, api::Teams::Robot request) {
@@ -110,11 +110,11 @@ net::Task<RobotList> list_tokens(Context& context, const RequestHead& head) {
 /// The known subject that the request names. With `unknown`, all that it may stand for if there is none.
 net::Task<Names> subjects_of(Context& context, api::Teams::Subject request) {
   access::Gate* const gate = context.service.deps.gate;
-  const admin::RightsDeps deps{.metadata = &context.metadata, .gate = gate, .cluster = &context.cluster};
-  const auto known = co_await admin::find_subjects(deps, request.subject);
-  if (!known && request.unknown) co_return admin::subjects_named(request.subject, gate->issuers());
+  const access::SubjectRecords records{context.metadata, *gate, context.nodes};
+  const auto known = co_await access::find_subjects(records, request.subject);
+  if (!known && request.unknown) co_return access::subjects_named(request.subject, gate->issuers());
   KR_CO_CHECK(known);
-  KR_CO_TRY(std::string subject, admin::only_subject(request.subject, *known));
+  KR_CO_TRY(std::string subject, access::only_subject(request.subject, *known));
   co_return Names{std::move(subject)};
 }
 
@@ -142,7 +142,7 @@ net::Task<Applied> enable(Context& context, api::Teams::Subject request) {
   KR_CO_CHECK(require_authentication(context));
   const auto& kind = metadata::kDisabledSubjects;
   // A row may also have a name that nobody can have any more.
-  Names named = admin::subjects_named(request.subject, context.service.deps.gate->issuers()).value_or(Names());
+  Names named = access::subjects_named(request.subject, context.service.deps.gate->issuers()).value_or(Names());
   named.push_back(access::escape_name(request.subject));
   Applied applied;
   KR_CO_TRY(const auto rows, co_await context.metadata.settings().list(kind.prefix));
@@ -152,7 +152,7 @@ net::Task<Applied> enable(Context& context, api::Teams::Subject request) {
     KR_CO_TRY(applied.subjects, co_await subjects_of(context, request));
     applied.warning = applied.subjects.front() + " was not disabled";
   } else if (!request.unknown) {
-    KR_CO_TRY(const std::string subject, admin::only_subject(request.subject, applied.subjects));
+    KR_CO_TRY(const std::string subject, access::only_subject(request.subject, applied.subjects));
     applied.subjects = {subject};
   }
   for (const std::string& subject : applied.subjects)
@@ -162,7 +162,7 @@ net::Task<Applied> enable(Context& context, api::Teams::Subject request) {
 
 net::Task<api::Seen> list_seen(Context& context, api::Permissions::Subjects request) {
   KR_CO_CHECK(require_authentication(context));
-  co_return admin::seen_here(*context.service.deps.gate, request);
+  co_return access::seen_here(*context.service.deps.gate, request);
 }
 
 net::Task<NameList> list_disabled(Context& context) {

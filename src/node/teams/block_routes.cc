@@ -4,7 +4,6 @@
 #include "src/api/uber.h"
 #include "src/base/printable.h"
 #include "src/node/metadata/settings.h"
-#include "src/node/peers/fleet.h"
 #include "src/node/teams/routes.h"
 
 namespace kraken::teams {
@@ -80,15 +79,15 @@ net::Task<Applied> unblock(Context& context, api::Teams::Block request) {
 
 /// A POST also asks the agents that are out of date for an early heartbeat.
 net::Task<Blocks> list_blocks(Context& context, const RequestHead& head) {
-  KR_CO_TRY(admin::Fleet fleet, co_await admin::list_fleet(context.cluster));
+  KR_CO_TRY(admin::Fleet fleet, co_await context.agents.list());
   Blocks all{.blocks = context.service.blocks(), .agents = fleet.agents.size(), .unanswered = fleet.unanswered};
   std::erase_if(fleet.agents, [policy = context.service.agent_policy()](const auto& agent) {
     return agent.policy == policy->version;
   });
   for (const admin::FleetAgent& agent : fleet.agents) all.unconfirmed.push_back(agent.title());
   if (head.method == http::Method::kPost)
-    KR_CO_CHECK(co_await admin::ask_agents(*context.cluster.client, std::move(fleet.agents), api::kAgentApi.heartbeat,
-                                           "", std::chrono::seconds(5)));
+    KR_CO_CHECK(co_await context.agents.call_each(std::move(fleet.agents), api::kAgentApi.heartbeat(),
+                                                  std::chrono::seconds(5)));
   co_return all;
 }
 

@@ -142,8 +142,8 @@ net::Task<> Quotas::measure(QuotaPtr quota, metadata::Read read) {
   const auto garbage = co_await garbage_in(metadata_, pattern, read);
   const auto repositories = co_await stored_in(metadata_, pattern, read);
   Result<std::vector<Usage>> uploads;
-  if (uploads_elsewhere && before.bytes.open_here > before.bytes.limit / kOpenFraction)
-    uploads = co_await uploads_elsewhere();
+  if (uploads_elsewhere_ && before.bytes.open_here > before.bytes.limit / kOpenFraction)
+    uploads = co_await uploads_elsewhere_();
   KR_CO_TRY(const auto parsed, RepositoryPattern::parse(pattern));
 
   lock.lock();

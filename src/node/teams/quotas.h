@@ -26,7 +26,11 @@ class Quotas final : public metadata::QuotaPort {
  public:
   using Limits = std::map<std::string, std::uint64_t>;  // bytes by pattern
 
-  Quotas(metadata::Client& metadata, Activity& activity) : metadata_(metadata), activity_(activity) {}
+  /// Returns the open uploads of the other nodes that respond.
+  using UploadsElsewhere = std::function<net::Task<std::vector<Usage>>()>;
+
+  Quotas(metadata::Client& metadata, Activity& activity, UploadsElsewhere uploads_elsewhere = nullptr)
+      : metadata_(metadata), activity_(activity), uploads_elsewhere_(std::move(uploads_elsewhere)) {}
 
   void set(const Limits& limits);
   Limits limits() const;
@@ -43,9 +47,6 @@ class Quotas final : public metadata::QuotaPort {
   std::vector<Usage> open_uploads() const;
   /// Fails the subject's uploads at their next bytes.
   std::vector<UploadId> cancel(const std::string& subject);
-
-  /// The open uploads of the other nodes that respond. Set before the first request.
-  std::function<net::Task<std::vector<Usage>>()> uploads_elsewhere;
 
  private:
   class Meter;
@@ -71,6 +72,7 @@ class Quotas final : public metadata::QuotaPort {
 
   metadata::Client& metadata_;
   Activity& activity_;
+  const UploadsElsewhere uploads_elsewhere_;
   net::SingleFlight<std::pair<std::string, metadata::Read>> measuring_;
   mutable std::mutex mutex_;  // guards the rest, and the fields of quotas and meters
   access::PatternSet patterns_;

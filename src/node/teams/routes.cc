@@ -1,8 +1,8 @@
 #include "src/node/teams/routes.h"
 
+#include "src/node/access/await_settings.h"
 #include "src/node/metadata/aliases.h"
 #include "src/node/metadata/settings.h"
-#include "src/node/peers/await_settings.h"
 
 namespace kraken::teams {
 namespace {
@@ -22,7 +22,8 @@ net::Task<Digest> digest_parameter(Context& context, std::string text) {
 }
 
 net::Task<Applied> await_nodes(Context& context, std::string prefix, Applied applied) {
-  KR_CO_TRY(applied.behind, co_await admin::wait_until_applied(context.cluster, std::move(prefix)));
+  KR_CO_TRY(applied.behind, co_await access::wait_until_applied(context.nodes, context.metadata,
+                                                                context.service.deps.settings, std::move(prefix)));
   co_return applied;
 }
 

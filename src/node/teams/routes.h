@@ -4,7 +4,7 @@
 #include "src/api/binder.h"
 #include "src/api/teams.h"
 #include "src/node/metadata/manifest_push.h"
-#include "src/node/peers/ask_nodes.h"
+#include "src/node/peers/agents.h"
 #include "src/node/teams/service.h"
 #include "src/node/teams/usage_report.h"
 
@@ -12,21 +12,15 @@ namespace kraken::teams {
 
 struct Context {
   Service& service;
-  const admin::StatusDeps& cluster;
+  const peers::Nodes& nodes;
+  const peers::Agents& agents;
   blobs::Service& blobs;
   metadata::ManifestReader read_manifest;
   metadata::Client& metadata = service.deps.metadata;
-  UsageReporter reporter{service, cluster};
+  UsageReporter reporter{service, nodes};
 };
 
 void add_routes(http::Router& router, Context& context);
-/// The pull secrets that clients have lent to the nodes that are up.
-net::Task<Names> borrow_secrets(const admin::StatusDeps& cluster, std::function<bool(const std::string&)> is_up,
-                                std::string repository);
-
-/// The open uploads of the other nodes that are up.
-net::Task<std::vector<Usage>> uploads_elsewhere(const admin::StatusDeps& cluster,
-                                                std::function<bool(const std::string&)> is_up);
 
 // The rest is private to this folder.
 

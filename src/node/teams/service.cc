@@ -31,6 +31,8 @@ Service::Service(Deps dependencies, const kv::View& store) : deps(dependencies) 
     deps.backends->on_upstream_request = [this](const std::string& repository) {
       activity.add({.name = repository, .upstream_requests = 1});
     };
+  if (deps.backends != nullptr)
+    deps.backends->secrets().borrow = std::bind_front(&OtherNodes::lent_secrets, &deps.other_nodes);
   publish_blocks();
   // A damaged store is repaired from the other nodes, and read then.
   std::ignore = deps.settings.load(store, kPolicyPrefix, std::bind_front(&Service::apply, this));

@@ -5,6 +5,7 @@
 #include "src/node/access/gate.h"
 #include "src/node/metadata/client.h"
 #include "src/node/metadata/settings_follower.h"
+#include "src/node/teams/other_nodes.h"
 #include "src/node/teams/pull_secrets.h"
 #include "src/node/teams/quotas.h"
 
@@ -20,6 +21,7 @@ class Service {
     access::Gate* gate;           // null without authentication
     backend::Backends* backends;  // may be null
     bool has_passthrough;
+    OtherNodes other_nodes;
   };
   /// Applies the rows in `store`.
   Service(Deps dependencies, const kv::View& store);
@@ -38,7 +40,7 @@ class Service {
 
   const Deps deps;
   Activity activity;
-  Quotas quotas{deps.metadata, activity};
+  Quotas quotas{deps.metadata, activity, [this] { return deps.other_nodes.open_uploads(); }};
   CachedRepositories cached{deps.metadata};
   PullSecrets pull_secrets{deps.has_passthrough ? deps.backends : nullptr, cached};
 

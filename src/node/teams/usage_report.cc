@@ -4,7 +4,6 @@
 #include "src/api/teams.h"
 #include "src/core/repository_pattern.h"
 #include "src/net/deadline.h"
-#include "src/node/peers/ask_nodes.h"
 #include "src/node/upkeep/untagged.h"
 
 namespace kraken::teams {
@@ -61,7 +60,7 @@ net::Task<std::vector<Usage>> UsageReporter::gather(std::string pattern, Names& 
   KR_CO_TRY(const Garbage unreferenced,
             co_await garbage_in(service_.deps.metadata, pattern, metadata::Read::kLinearizable));
   for (const auto& [name, bytes] : unreferenced.bytes) rows.push_back({.name = name, .unreferenced_bytes = bytes});
-  KR_CO_TRY(auto nodes, co_await admin::ask_nodes(cluster_, api::kTeams.node_traffic(), own_traffic()));
+  KR_CO_TRY(auto nodes, co_await nodes_.call_all(api::kTeams.node_traffic(), own_traffic()));
   for (UsageReport& node : nodes.values) std::ranges::move(node.repositories, std::back_inserter(rows));
   for (const auto& [label, error] : nodes.errors)
     incomplete.push_back("the uploads and traffic of node " + label + " are missing");

@@ -1,7 +1,7 @@
 #pragma once
 // `kraken usage`: who stores and does how much. Threads: any loop.
 
-#include "src/node/health/status.h"
+#include "src/node/peers/nodes.h"
 #include "src/node/teams/service.h"
 #include "src/node/teams/stored.h"
 #include "src/node/upkeep/repository_size.h"
@@ -10,7 +10,7 @@ namespace kraken::teams {
 
 class UsageReporter {
  public:
-  UsageReporter(Service& service, const admin::StatusDeps& cluster) : service_(service), cluster_(cluster) {}
+  UsageReporter(Service& service, const peers::Nodes& nodes) : service_(service), nodes_(nodes) {}
 
   /// Of the matching repositories that the caller may pull or administers. Lists them only if there is a pattern.
   net::Task<UsageReport> report(const http::RequestHead& head, std::string pattern);
@@ -23,7 +23,7 @@ class UsageReporter {
   net::Task<std::vector<Usage>> gather(std::string pattern, Names& incomplete);
 
   Service& service_;
-  const admin::StatusDeps& cluster_;
+  const peers::Nodes& nodes_;
   tasks::RepositorySizes sizes_{service_.deps.metadata};
   TtlCache<std::optional<std::uint64_t>> untagged_{10'000};
 };

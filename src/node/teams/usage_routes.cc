@@ -3,6 +3,7 @@
 #include "config/values.h"
 #include "src/core/repository_pattern.h"
 #include "src/net/deadline.h"
+#include "src/net/parallel.h"
 #include "src/node/blobs/receiving/uploads.h"
 #include "src/node/teams/routes.h"
 
@@ -48,27 +49,14 @@ net::Task<CancelledUploads> cancel_uploads(Context& context, api::Teams::Subject
   const std::string name = request.subject;
   if (name.empty()) co_return fail(Code::kInvalidArgument, "name a subject, as `kraken usage` shows it");
   const std::string subject = name.contains(':') || name == access::kAnyone ? name : "user:" + name;
-  KR_CO_TRY(const auto nodes, co_await admin::ask_nodes(context.cluster, api::kTeams.cancel_node_uploads({subject}),
-                                                        cancel_here(context, {subject})));
+  KR_CO_TRY(const auto nodes, co_await context.nodes.call_all(api::kTeams.cancel_node_uploads({subject}),
+                                                              cancel_here(context, {subject})));
   CancelledUploads all{.unanswered = nodes.unanswered()};
   for (const CancelledUploads& node : nodes.values) all.uploads += node.uploads;
   co_return all;
 }
 
 }  // namespace
-
-net::Task<std::vector<Usage>> uploads_elsewhere(const admin::StatusDeps& cluster,
-                                                std::function<bool(const std::string&)> is_up) {
-  admin::Question question{.only = std::move(is_up)};
-  question.timeout = std::chrono::seconds(1);
-  KR_CO_TRY(const auto nodes,
-            co_await admin::ask_nodes(cluster, api::kTeams.node_traffic(), admin::ready(UsageReport()), question));
-  std::vector<Usage> uploads;
-  for (const UsageReport& node : nodes.values)
-    std::ranges::copy_if(node.repositories, std::back_inserter(uploads),
-                         [](const Usage& one) { return one.uploads > 0; });
-  co_return uploads;
-}
 
 void add_usage_routes(const Binder& serve) {
   serve(api::kTeams.usage, get_usage);

@@ -2,7 +2,6 @@
 
 #include "src/api/uber.h"
 #include "src/node/metadata/undelete.h"
-#include "src/node/peers/fleet.h"
 #include "src/node/teams/routes.h"
 
 namespace kraken::teams {
@@ -51,17 +50,17 @@ net::Task<> add_repositories(metadata::Client& metadata, Digest digest, Whereabo
 
 net::Task<Whereabouts> find_digest(Context& context, api::ByDigest request) {
   KR_CO_TRY(const Digest digest, co_await digest_parameter(context, request.digest));
-  KR_CO_TRY(const admin::Fleet fleet, co_await admin::list_fleet(context.cluster));
+  KR_CO_TRY(const admin::Fleet fleet, co_await context.agents.list());
   Whereabouts found{.digest = digest.str(), .unanswered = fleet.unanswered};
   for (const Block& one : context.service.blocks())
     if (one.digest == found.digest) found.blocked = one.reason;
   KR_CO_CHECK(co_await add_repositories(context.metadata, digest, found));
-  KR_CO_TRY(const auto responses,
-            co_await admin::ask_agents(*context.cluster.client, fleet.agents, api::kAgentApi.which_cached, found.digest,
-                                       std::chrono::minutes(1)));
+  const auto question = api::kAgentApi.which_cached({}, api::DigestLines{.digests = {digest}});
+  KR_CO_TRY(const auto responses, co_await context.agents.call_each(fleet.agents, question, std::chrono::minutes(1)));
   for (std::size_t i = 0; i < responses.size(); ++i) {
     if (!responses[i]) found.unanswered.push_back(fleet.agents[i].title() + ": " + responses[i].error().detail);
-    if (responses[i].value_or("").contains(found.digest)) found.agents.push_back(fleet.agents[i].title());
+    if (responses[i] && std::ranges::count(responses[i]->digests, digest) > 0)
+      found.agents.push_back(fleet.agents[i].title());
   }
   co_return found;
 }

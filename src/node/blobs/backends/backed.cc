@@ -52,7 +52,8 @@ net::Task<void> BackendCache::write_back(Digest digest, std::string place) {
     const auto named = std::ranges::find(found.row->holders, label, &metadata::Holder::label);
     if (named == found.row->holders.end() || named->suspect) continue;
     auto written =
-        co_await (label == options_.self ? write_back_here(digest, place) : peers_.write_back(label, digest, place));
+        co_await (label == options_.self ? write_back_here(digest, place)
+                                         : peers_.command(label, api::kBetweenNodes.write_back({digest, place})));
     const bool is_missing = !written && written.error().code == Code::kNotFound;  // the file
     if (written || written.error().is_refusal() || (!may_differ(written.error().code) && !is_missing))
       co_return written;
@@ -99,9 +100,10 @@ net::Task<void> BackendCache::refresh(std::string name, Digest digest, Duration 
   if (options_.backends == nullptr) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
   Error last{Code::kUnavailable, fmt::format("blob {}: all of its owners are unreachable", digest.str())};
   for (const std::string& label : fetchers(digest)) {
-    auto got = co_await (label == options_.self
-                             ? refresh_here(name, digest, patience)
-                             : resources_.while_responding(label, peers_.refresh(label, name, digest, patience)));
+    const auto patience_ms = static_cast<std::uint64_t>(patience / std::chrono::milliseconds(1));
+    const auto request = api::kBetweenNodes.refresh({digest, name, patience_ms});
+    auto got = co_await (label == options_.self ? refresh_here(name, digest, patience)
+                                                : resources_.while_responding(label, peers_.command(label, request)));
     if (got || !may_differ(got.error().code)) co_return got;
     last = std::move(got).error().within(label);
   }

@@ -54,7 +54,8 @@ void Uploads::copy_through_swarm(const std::shared_ptr<Session>& session, std::s
 
 net::Task<void> Uploads::await_swarm_copy(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower) {
   while (!session->abandoned || follower->is_needed) {
-    auto copying = peers_.copy(follower->label, *session->swarm_namespace, *follower->digest, follower->transfer);
+    auto copying = peers_.command(
+        follower->label, api::kBetweenNodes.copy({*follower->digest, *session->swarm_namespace, follower->transfer}));
     const auto staged = co_await resources_.while_responding(follower->label, std::move(copying));
     if (staged || staged.error().code != Code::kPending) co_return staged;
   }
@@ -72,7 +73,8 @@ net::Task<void> Uploads::send_growing(std::shared_ptr<Session> session, std::sha
   Result<> staged =
       fail(Code::kOverloaded, "too many replicas are being streamed during uploads (limit {})", kFollowingMax);
   if (++following_ <= kFollowingMax)
-    staged = co_await peers_.stage(follower->label, follower->transfer, follower->digest, std::move(body));
+    staged = co_await peers_.command(follower->label, api::kBetweenNodes.stage({follower->transfer, follower->digest}),
+                                     std::move(body));
   --following_;
   co_return staged;
 }
@@ -87,7 +89,8 @@ net::Task<void> Uploads::run_follower(std::shared_ptr<Session> session, std::sha
     log::debug("blobs.follower_failed", "to={} upload={} error={}", follower->label, session->id.str(),
                follower->result.error().to_string());
   } else if (session->abandoned && !follower->is_needed) {
-    (void)co_await peers_.discard(follower->label, follower->transfer);  // else it expires there
+    // If this fails, the transfer expires there.
+    (void)co_await peers_.command(follower->label, api::kBetweenNodes.discard({follower->transfer}));
   }
   co_return Result<>();
 }

@@ -317,14 +317,13 @@ net::Task<StoreId> Uploads::place_remotely(std::string label, std::shared_ptr<Se
       if (!waited && waited.error().code == Code::kCancelled) co_return std::unexpected(std::move(waited).error());
     }
     if (!follower->result) break;
-    auto placed = co_await peers_.place(label, follower->transfer, digest);
+    auto placed = co_await peers_.call(label, api::kBetweenNodes.place({follower->transfer, digest}));
     if (placed) co_return placed;
     follower->is_needed = false;
     break;  // it may have lost the bytes by a restart: once more, from here
   }
   Body body{.bytes = upload->bytes(), .fd = upload->fd(), .midstates = midstates_to_send(*upload), .is_fetched = session->hints.reserve == blob::Reserve::kHalf};
-  auto placed = co_await peers_.put(label, new_name(), digest, std::move(body));
-  co_return placed;
+  co_return co_await peers_.call(label, api::kBetweenNodes.put({digest, new_name()}), std::move(body));
 }
 
 }  // namespace kraken::blobs

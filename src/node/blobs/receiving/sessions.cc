@@ -111,7 +111,7 @@ void Uploads::forget(const std::shared_ptr<Session>& session) {
   for (const auto& follower : session->followers) {
     // A follower that still sends ends by the flag above, and its receiver drops the bytes.
     if (follower->ended && follower->result && !follower->is_needed) {
-      scope().spawn("blobs.discard", peers_.discard(follower->label, follower->transfer));
+      scope().spawn("blobs.discard", peers_.command(follower->label, api::kBetweenNodes.discard({follower->transfer})));
     }
   }
 }

@@ -12,7 +12,7 @@ class SwarmCopies : public Component {
   SwarmCopies(Resources& resources, Replicas& replicas, Uploads& uploads)
       : Component(resources), replicas_(replicas), uploads_(uploads) {}
 
-  /// See Peers::copy.
+  /// See api::BetweenNodes::copy.
   net::Task<void> copy_here(std::string name, Digest digest, std::string transfer);
   bool has(const Digest& digest) const { return find(digest) != nullptr; }
   /// Stops the copy, and returns its upload. Null: there is none.

@@ -141,15 +141,9 @@ net::Task<Digest> Importer::import_commit(backend::HubClient& hub, QualifiedTag 
       .value_or(fail(Code::kUnavailable, "the import of {} has to be repeated", commit.str()));
 }
 
-net::Task<ImportState> Importer::poll_node(ring::Address node, QualifiedTag name, std::string spelling) {
-  http::ClientRequest request;
-  request.host = node.host;
-  request.port = node.port;
-  request.target = poll_target({std::move(name), std::move(spelling)});
-  request.timeout = 10 * kPollWait;
-  KR_CO_TRY(auto response, co_await deps_.client.send(std::move(request)));
-  KR_CO_TRY(const std::string body, co_await response.read_all(4096));
-  KR_CO_TRY(const Import found, parse_poll(response.status, body));
+net::Task<ImportState> Importer::poll_node(std::string label, QualifiedTag name, std::string spelling) {
+  KR_CO_TRY(const Import found,
+            co_await deps_.nodes.call(std::move(label), poll_call({std::move(name), std::move(spelling)})));
   co_return found.state;
 }
 

@@ -2,11 +2,11 @@
 // A node's side of the `huggingface` upstream: resolves revisions, chooses the node that imports a commit, and finds
 // the file that a blob is. Threads: any loop. Lifetime: stop() before the references go.
 
-#include "src/core/ring/current.h"
 #include "src/node/blobs/runs.h"
 #include "src/node/catalog/import/builder.h"
 #include "src/node/catalog/import/upstream_reads.h"
 #include "src/node/metadata/manifest_push.h"
+#include "src/node/peers/nodes.h"
 #include "src/registry/content/store.h"
 #include "src/registry/hub/imports.h"
 #include "storage/backend/backends.h"
@@ -26,9 +26,9 @@ class Importer final : public Imports, public backend::HubCatalog {
     const content::Store& store;
     metadata::ManifestReader read;
     net::FilePool& pool;
-    http::Client& client;
-    /// The build-index ports of the responding nodes that precede this one in the ring's order for a key.
-    std::function<std::vector<ring::Address>(const Digest& key)> nodes_before;
+    const peers::Nodes& nodes;
+    /// The labels of the responding nodes that precede this one in the ring's order for a key.
+    std::function<std::vector<std::string>(const Digest& key)> nodes_before;
   };
 
   Importer(Deps deps, net::Executor executor) : deps_(std::move(deps)), scope_(std::move(executor)) {}
@@ -73,7 +73,7 @@ class Importer final : public Imports, public backend::HubCatalog {
   net::Task<std::optional<Digest>> imported(QualifiedTag commit);
   /// Leaves the work to the first node in the ring's order, so that the hub sends each file once.
   net::Task<Digest> import_commit(backend::HubClient& hub, QualifiedTag commit, backend::HubRevision revision);
-  net::Task<ImportState> poll_node(ring::Address node, QualifiedTag name, std::string spelling);
+  net::Task<ImportState> poll_node(std::string label, QualifiedTag name, std::string spelling);
   net::Task<> build(backend::HubClient& hub, QualifiedTag commit, backend::HubRevision revision);
 
   // locating.cc

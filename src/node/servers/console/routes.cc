@@ -6,7 +6,7 @@
 #include "src/api/admin.h"
 #include "src/api/binder.h"
 #include "src/base/build_info.h"
-#include "src/node/peers/ask_nodes.h"
+#include "src/node/peers/nodes.h"
 #include "src/node/servers/console/agents.h"
 #include "src/node/servers/console/files.h"
 #include "src/node/servers/console/image.h"
@@ -65,7 +65,7 @@ net::Task<void> reply_merged(Exchange& exchange, const admin::StatusDeps& cluste
   if (request.query("scope") == "node") co_return co_await api::reply(exchange, own);
   api::Call<json> call(request.route.with(api::kThisNode));
   call.target += "&" + request.query_string;
-  KR_CO_TRY(auto responses, co_await admin::ask_nodes(cluster, call, admin::ready(std::move(own))));
+  KR_CO_TRY(auto responses, co_await cluster.nodes->call_all(call, peers::ready(std::move(own))));
   json results = responses.values;
   json errors = responses.unanswered();
   json merged;

@@ -5,6 +5,7 @@
 #include "config/host.h"
 #include "http/range.h"
 #include "src/api/binder.h"
+#include "src/api/messages/peer_context.h"
 #include "src/api/uber.h"
 #include "src/base/hex.h"
 #include "src/node/blobs/endpoints.h"
@@ -17,8 +18,6 @@
 #include "src/node/servers/origin/handlers.h"
 #include "src/registry/oci/answers.h"
 #include "src/registry/oci/registry.h"
-
-#include <nlohmann/json.hpp>
 
 namespace kraken::origin {
 
@@ -179,14 +178,8 @@ net::Task<void> peer_context(Shared context, http::Exchange& exchange) {
   if (!context->peer_context) co_return fail(Code::kNotFound, "this process has no peer listener");
   const PeerContext own = context->peer_context();
   KR_CO_TRY(const PeerId id, PeerId::parse(own.peer_id_hex));
-  nlohmann::ordered_json json;
-  json["ip"] = own.ip;
-  json["port"] = own.port;
-  json["peer_id"] = id.json();
-  json["zone"] = own.zone;
-  json["cluster"] = own.cluster;
-  json["origin"] = true;
-  co_return co_await api::reply_text(exchange, json.dump() + "\n");
+  const api::PeerContext response{.ip = own.ip, .port = own.port, .peer_id = id, .zone = own.zone, .cluster = own.cluster};
+  co_return co_await api::reply_text(exchange, message_text(response) + "\n");
 }
 
 bool is_integer(const std::optional<std::string>& text) {

@@ -1,6 +1,6 @@
 #pragma once
 // The origin role's HTTP: stock's blob API (facts §1.1, §1.2) with its paths, codes and bodies, and the node-to-node
-// endpoints under /internal/v1/ (src/node/blobs/endpoints.h). README.md lists where the meaning is ours.
+// endpoints under /internal/v1/ (src/api/nodes.h). README.md lists where the meaning is ours.
 // Threads: handlers run on any loop.
 
 #include <cstdint>
@@ -8,7 +8,8 @@
 #include <string>
 
 #include "src/base/error.h"
-#include "src/node/blobs/http_peers.h"
+#include "src/core/ring/current.h"
+#include "src/net/task.h"
 #include "src/registry/content/store.h"
 #include "src/core/digest.h"
 #include "src/node/servers/origin/stream_limit.h"

@@ -9,7 +9,7 @@
 #include "src/api/uber.h"
 #include "src/node/blobs/backends/backend_cache.h"
 #include "src/node/blobs/endpoints.h"
-#include "src/node/blobs/forward.h"
+#include "src/node/peers/relay.h"
 #include "src/node/blobs/receiving/uploads.h"
 #include "src/node/blobs/upkeep/disk.h"
 #include "src/node/blobs/upkeep/placement.h"
@@ -51,11 +51,11 @@ Result<Digest> digest_to_push(const Context& context, const http::Exchange& exch
 /// The session is another node's: sent there. False: it is ours, or nobody's.
 net::Task<bool> forwarded(const Context& context, http::Exchange& exchange, const UploadId& id) {
   const auto owner = context.blobs.uploads.session_owner(id);
-  if (blobs::was_forwarded(exchange.request()) || !owner) co_return false;
+  if (peers::was_forwarded(exchange.request()) || !owner) co_return false;
   if (auto here = context.blobs.uploads.upload_bytes(id)) co_return false;
   const auto address = context.addresses(*owner);
   if (!address || id.belongs_to(context.blobs.self())) co_return false;
-  auto sent = co_await blobs::forward(exchange, context.client, *address);
+  auto sent = co_await peers::forward(exchange, context.client, *address);
   if (!sent && !exchange.started() && sent.error().code != Code::kUnavailable) {
     // It was reached and went while it had the request: its sessions went with it.
     co_return fail(Code::kUnavailable, "upload {} is on node {}, which is unreachable: {}", id.str(), *owner, sent.error().detail);
@@ -96,10 +96,10 @@ net::Task<void> start(Shared context, http::Exchange& exchange, std::size_t dige
     if (ec == std::errc() && end == size->data() + size->size()) hints.bytes = bytes;
   }
   const auto id = co_await context->blobs.uploads.start_upload(hints);
-  if (!id && id.error().code == Code::kDiskFull && !blobs::was_forwarded(exchange.request())) {
+  if (!id && id.error().code == Code::kDiskFull && !peers::was_forwarded(exchange.request())) {
     KR_CO_TRY(const std::string label, co_await context->blobs.disk.room_elsewhere());
     if (const auto address = context->addresses(label)) {
-      auto sent = co_await blobs::forward(exchange, context->client, *address);
+      auto sent = co_await peers::forward(exchange, context->client, *address);
       co_return sent;
     }
   }

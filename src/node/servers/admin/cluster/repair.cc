@@ -6,7 +6,7 @@
 #include <set>
 
 #include "http/request_info.h"
-#include "src/node/peers/ask_nodes.h"
+#include "src/node/peers/nodes.h"
 #include "src/node/health/node_status.h"
 #include "src/node/servers/admin/cluster/repair_jobs.h"
 #include "src/api/admin.h"
@@ -92,7 +92,7 @@ net::Task<RepairPlan> node_plan(Shared deps, api::Repair::Start of) {
 }
 
 net::Task<RepairStart> cluster_begin(Shared deps, bool checks_files) {
-  KR_CO_TRY(const auto answers, co_await ask_nodes(*deps->cluster, api::kRepair.start_node({checks_files}), node_begin(deps, {checks_files})));
+  KR_CO_TRY(const auto answers, co_await deps->cluster->nodes->call_all(api::kRepair.start_node({checks_files}), node_begin(deps, {checks_files})));
   RepairStart out;
   Cursor cursor;
   for (const NodeRepairStart& node : answers.values) {
@@ -118,7 +118,7 @@ std::string unfinished_on_nodes(const std::vector<NodeRepairProgress>& nodes) {
 }
 
 /// Why it is not done; empty: it is.
-std::string unfinished(const NodeAnswers<NodeRepairProgress>& answers, const RepairProgress& all, std::size_t led, std::size_t pending) {
+std::string unfinished(const peers::Responses<NodeRepairProgress>& answers, const RepairProgress& all, std::size_t led, std::size_t pending) {
   for (const NodeRepairProgress& node : answers.values)
     if (node.epoch != all.epoch) return fmt::format("{} works with ring {} and not yet with ring {}", node.label, node.epoch, all.epoch);
   std::string silent;
@@ -132,11 +132,11 @@ std::string unfinished(const NodeAnswers<NodeRepairProgress>& answers, const Rep
 
 net::Task<RepairProgress> cluster_progress(Shared deps, Cursor cursor, std::string origin) {
   const auto place_of = [&](const std::string& label) { return api::Repair::Progress{origin, {}, cursor[label].request, cursor[label].event}; };
-  Question question;
-  for (const auto& [label, from] : cursor) question.targets[label] = api::kRepair.node_progress(place_of(label)).target;
-  KR_CO_TRY(auto answers, co_await ask_nodes(*deps->cluster, api::kRepair.node_progress({origin}), node_progress(deps, place_of(deps->cluster->self)), question));
+  peers::Broadcast broadcast;
+  for (const auto& [label, from] : cursor) broadcast.instead.emplace(label, api::kRepair.node_progress(place_of(label)));
+  KR_CO_TRY(auto answers, co_await deps->cluster->nodes->call_all(api::kRepair.node_progress({origin}), node_progress(deps, place_of(deps->cluster->self)), broadcast));
   // A node that was removed from the ring may be asked, but no longer learns of new rings.
-  for (const StatusMember& member : deps->cluster->members())
+  for (const peers::Member& member : deps->cluster->nodes->members())
     if (member.leaves) std::erase_if(answers.values, [&](const NodeRepairProgress& node) { return node.label == member.label; });
   RepairProgress all;
   std::set<std::uint64_t> led, pending;
@@ -157,7 +157,7 @@ net::Task<RepairProgress> cluster_progress(Shared deps, Cursor cursor, std::stri
 }
 
 net::Task<RepairPlan> cluster_plan(Shared deps, api::Repair::Start of) {
-  KR_CO_TRY(auto answers, co_await ask_nodes(*deps->cluster, api::kRepair.node_plan(of), node_plan(deps, of)));
+  KR_CO_TRY(auto answers, co_await deps->cluster->nodes->call_all(api::kRepair.node_plan(of), node_plan(deps, of)));
   RepairPlan all{.more = !answers.errors.empty()};
   for (RepairPlan& node : answers.values) {
     std::ranges::move(node.steps, std::back_inserter(all.steps));

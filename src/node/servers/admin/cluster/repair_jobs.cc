@@ -3,7 +3,7 @@
 #include "src/api/admin.h"
 #include "src/api/messages/backup.h"
 #include "src/base/json_fields.h"
-#include "src/node/peers/ask_nodes.h"
+#include "src/node/peers/nodes.h"
 
 namespace kraken::admin {
 namespace {
@@ -20,7 +20,7 @@ struct NodeScrub {
   int idle_polls = 0;  // the first may come before the node has begun
 
   net::Task<HashingStatus> read(const StatusDeps& cluster) {
-    KR_CO_TRY(const auto node, co_await ask_node(*cluster.client, cluster.addresses, label, api::kStatus.node()));
+    KR_CO_TRY(const auto node, co_await cluster.nodes->call(label, api::kStatus.node()));
     if (!node.repair.hashing) co_return fail(Code::kProtocol, "its status lacks the progress of the scrub");
     if (std::exchange(uptime_s, node.uptime_s) > node.uptime_s) last = {};  // it resumes, but counts from zero
     heard = system_clock().monotonic();
@@ -29,7 +29,7 @@ struct NodeScrub {
 
   net::Task<> start(const StatusDeps& cluster) {
     KR_CO_TRY(last, co_await read(cluster));
-    KR_CO_CHECK(co_await fetch_from_node(*cluster.client, cluster.addresses, label, api::kRepair.scrub_node()));
+    KR_CO_CHECK(co_await cluster.nodes->call(label, api::kRepair.scrub_node()));
     co_return Result<>();
   }
 
@@ -51,7 +51,7 @@ net::Task<backup::ScrubResult> scrub_nodes(SharedRepairDeps deps, jobs::Run& run
   backup::ScrubResult result;
   std::vector<NodeScrub> running;
   Strings failures;
-  for (const StatusMember& member : cluster.members()) {
+  for (const peers::Member& member : cluster.nodes->members()) {
     result.nodes += member.leaves ? 0 : 1;
     if (member.leaves || run.record.dry_run) continue;
     const auto started = co_await running.emplace_back(member.label).start(cluster);

@@ -7,11 +7,11 @@
 #include "src/api/teams.h"
 #include "src/core/repository_pattern.h"
 #include "src/node/access/agent_names.h"
+#include "src/node/access/await_settings.h"
+#include "src/node/access/known_subjects.h"
+#include "src/node/health/status.h"
 #include "src/node/metadata/settings.h"
-#include "src/node/peers/ask_nodes.h"
-#include "src/node/peers/await_settings.h"
-#include "src/node/peers/fleet.h"
-#include "src/node/servers/admin/cluster/subjects.h"
+#include "src/node/peers/agents.h"
 
 namespace kraken::admin {
 namespace {
@@ -22,14 +22,14 @@ using api::Saved;
 using http::RequestHead;
 using Shared = std::shared_ptr<const RightsDeps>;
 
-constexpr std::size_t kHashBytesMax = 256;
-
 net::Task<Directory::Settings> settings_of(Shared deps) {
   return deps->metadata->settings().list(metadata::kRightsPrefix);
 }
 
 net::Task<Saved> behind(Shared deps) {
-  KR_CO_TRY(const Strings nodes, co_await wait_until_applied(*deps->cluster, std::string(metadata::kRightsPrefix)));
+  const StatusDeps& cluster = *deps->cluster;
+  KR_CO_TRY(const Strings nodes, co_await access::wait_until_applied(*cluster.nodes, *deps->metadata, *cluster.followed,
+                                                                     std::string(metadata::kRightsPrefix)));
   co_return Saved{nodes};
 }
 
@@ -94,8 +94,8 @@ net::Task<Saved> revoke_certificate(Shared deps, Permissions::Certificate reques
   const auto& [name, key, accepts_unknown] = request;
   std::string warning;
   if (key.empty() && name.starts_with("agent/")) {
-    KR_CO_TRY(const Fleet fleet, co_await list_fleet(*deps->cluster));
-    KR_CO_TRY(warning, fleet.check_revocation(name.substr(name.find('/') + 1)));
+    KR_CO_TRY(const Fleet fleet, co_await deps->cluster->fleet->list());
+    KR_CO_TRY(warning, peers::check_revocation(fleet, name.substr(name.find('/') + 1)));
   }
   const std::string role = name.substr(0, name.find('/'));
   const std::string label = name.substr(std::min(role.size() + 1, name.size()));
@@ -105,7 +105,8 @@ net::Task<Saved> revoke_certificate(Shared deps, Permissions::Certificate reques
   } else if (!label.empty() && (role == "client" || role == "agent" || role == "node")) {
     if (role == "node" && label == deps->cluster->self)
       co_return fail(Code::kConflict, "a node cannot revoke itself; use another node with --host");
-    const auto found = co_await find_certificate_holder(*deps, name);
+    const access::SubjectRecords records{*deps->metadata, *deps->gate, *deps->cluster->nodes};
+    const auto found = co_await access::find_certificate_holder(records, name);
     if (!found && !accepts_unknown) co_return std::unexpected(found.error());
     if (!found) warning = fmt::format("no {} is known as {}", role, label);
     if (role == "agent") {
@@ -133,10 +134,9 @@ net::Task<api::Revocations> list_revocations(Shared deps) {
 
 // ---- users and groups
 
-net::Task<Saved> put_user(Shared deps, http::Exchange& exchange, Permissions::User request) {
+net::Task<Saved> put_user(Shared deps, Permissions::User request, std::string hash) {
   const std::string& name = request.name;
   KR_CO_TRY(const std::string setting, Directory::user(name));
-  KR_CO_TRY(const std::string hash, co_await exchange.read_all(kHashBytesMax));
   if (deps->gate->is_in_users_file(name))
     co_return fail(Code::kConflict,
                    "user {} is defined in access.htpasswd, which takes precedence; change the password there", name);
@@ -154,14 +154,13 @@ net::Task<Saved> put_user(Shared deps, http::Exchange& exchange, Permissions::Us
 }
 
 /// A token or certificate does not suffice, because the password would outlast it.
-net::Task<Saved> change_password(Shared deps, http::Exchange& exchange) {
-  const RequestHead& head = exchange.request();
+net::Task<Saved> change_password(Shared deps, const RequestHead& head, std::string hash) {
   const std::string name = head.subject.name.substr(head.subject.name.find(':') + 1);
   if (head.subject.kind != http::Subject::Kind::kUser || access::credentials(head, "Basic").empty() ||
       !Directory::user(name) || deps->gate->has_issuer(head.subject.name))
     co_return fail(Code::kInvalidArgument,
                    "only a user who has logged in with a password of this cluster can change it");
-  co_return co_await put_user(std::move(deps), exchange, {.name = name, .replace = true});
+  co_return co_await put_user(std::move(deps), {.name = name, .replace = true}, std::move(hash));
 }
 
 /// Somebody who gets the name later does not get his rights.
@@ -205,7 +204,7 @@ Result<> check_owns_group(const RightsDeps& deps, const RequestHead& head, const
 net::Task<Saved> change_group(bool enters, Shared deps, const RequestHead& head, Permissions::Member request) {
   KR_CO_TRY(std::string setting, Directory::member(request.name, request.who));
   KR_CO_CHECK(check_owns_group(*deps, head, request.name));
-  if (enters) KR_CO_CHECK(check_subject(request.who, deps->gate->issuers()));
+  if (enters) KR_CO_CHECK(access::check_subject(request.who, deps->gate->issuers()));
   KR_CO_TRY(const Directory::Settings before, co_await settings_of(deps));
   KR_CO_CHECK(co_await put(deps, setting, enters ? std::optional(std::string()) : std::nullopt));
   KR_CO_TRY(Saved answer, co_await behind(deps));
@@ -242,7 +241,7 @@ net::Task<Saved> grant(Shared deps, const RequestHead& head, Permissions::Rule r
   const config::AccessRule rule{{request.repositories}, {request.to}, Directory::may_of(request.may)};
   KR_CO_TRY(const std::string name, Directory::rule(rule));
   KR_CO_CHECK(http::check_admin(head, rule.repositories.front()));
-  KR_CO_CHECK(check_subject(request.to, deps->gate->issuers()));
+  KR_CO_CHECK(access::check_subject(request.to, deps->gate->issuers()));
   const bool is_robot = request.to.starts_with(access::kRobotPrefix);
   if (is_robot && std::ranges::count(rule.may, "admin") > 0)
     co_return fail(Code::kInvalidArgument, "a robot cannot have admin, with which it could renew its token");

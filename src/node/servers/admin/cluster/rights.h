@@ -8,7 +8,6 @@
 
 #include "http/router.h"
 #include "src/node/access/gate.h"
-#include "src/node/blobs/forward.h"
 #include "src/node/metadata/client.h"
 
 namespace kraken::admin {

@@ -6,8 +6,7 @@
 #include "src/api/binder.h"
 #include "src/node/access/gate.h"
 #include "src/node/metadata/client.h"
-#include "src/node/peers/ask_nodes.h"
-#include "src/node/peers/fleet.h"
+#include "src/node/peers/agents.h"
 
 namespace kraken::admin {
 namespace {
@@ -38,10 +37,9 @@ net::Task<std::string> replace(const StatusDeps& cluster, api::Ring::Label reque
   if (cluster.groups->ring()->epoch != 0) co_return co_await replace_here(cluster, request);
   // This is the replacement itself, which is no member yet and cannot decide.
   Result<std::string> response = fail(Code::kUnavailable, "this node is not in a cluster yet");
-  for (const StatusMember& member : cluster.members()) {
+  for (const peers::Member& member : cluster.nodes->members()) {
     if (member.label == cluster.self) continue;
-    auto next =
-        co_await fetch_from_node(*cluster.client, cluster.addresses, member.label, api::kRing.replace_here(request));
+    auto next = co_await cluster.nodes->call(member.label, api::kRing.replace_here(request));
     if (next) co_return next;
     if (response.error().retryable()) response = std::move(next);
   }
@@ -51,7 +49,7 @@ net::Task<std::string> replace(const StatusDeps& cluster, api::Ring::Label reque
 /// A node that has not joined cannot authenticate users, so it names those that can.
 std::string list_contacts(const StatusDeps& cluster) {
   std::string hosts;
-  for (const StatusMember& member : cluster.members())
+  for (const peers::Member& member : cluster.nodes->members())
     if (cluster.groups->ring()->epoch == 0 && member.label != cluster.self) hosts += member.host + "\n";
   return hosts;
 }
@@ -67,7 +65,8 @@ net::Task<std::string> adopt(const StatusDeps& cluster, api::Ring::Force request
 net::Task<std::string> finish_rollout(const StatusDeps& cluster) {
   const std::uint32_t next = group::kKnownVersion;
   if (auto serving = cluster.metadata->may_propose(); !serving) co_return refusal(std::move(serving));
-  if (auto checked = co_await check_agents_for_rollout(cluster); !checked) co_return refusal(std::move(checked));
+  if (auto checked = co_await cluster.fleet->check_for_rollout(*cluster.groups); !checked)
+    co_return refusal(std::move(checked));
   // From the next version on, only stored rules count.
   if (cluster.gate != nullptr && cluster.groups->membership().rollout.waits_for.empty())
     if (auto stored = co_await cluster.gate->store_first_rules(cluster.metadata->settings()); !stored)

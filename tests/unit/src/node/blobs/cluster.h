@@ -18,16 +18,16 @@
 
 #include "http/client.h"
 #include "http/server.h"
+#include "src/api/nodes.h"
 #include "src/api/uber.h"
 #include "src/base/file.h"
 #include "src/node/blobs/endpoints.h"
-#include "src/node/blobs/forward.h"
-#include "src/node/blobs/http_peers.h"
 #include "src/node/blobs/reading/reader.h"
 #include "src/node/blobs/receiving/uploads.h"
 #include "src/node/blobs/service.h"
 #include "src/node/blobs/upkeep/placement.h"
 #include "src/node/metadata/client.h"
+#include "src/node/peers/relay.h"
 #include "src/net/deadline.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
@@ -37,54 +37,28 @@
 
 namespace kraken::blobs::test {
 
-/// Peers that are known only once every node listens, and that can be cut off.
-class Wire final : public Peers {
+using ring::Address;
+
+/// A node's transport, from which other nodes can be cut off.
+class Wire final : public peers::Nodes {
  public:
-  std::unique_ptr<Peers> inner;
-  std::mutex mutex;
+  Wire(http::Client& client, ring::Addresses origins) : Nodes({.self = {}, .client = client, .origin = std::move(origins)}) {}
+
+  mutable std::mutex mutex;
   std::set<std::string> down;  // guarded by mutex
-  bool is_down(const std::string& label) {
+  bool is_cut_off(const std::string& label) const {
     const std::scoped_lock lock(mutex);
     return down.contains(label);
   }
-  std::atomic<int> refuse_next{0};  // so many calls find nobody listening
+  mutable std::atomic<int> refuse_next{0};  // so many calls find nobody listening
   std::map<std::string, Duration> describe_delays;  // by label; set before the first request
 
-#define KR_WIRE_CALL(...)                                                                  \
-  {                                                                                        \
-    if (is_down(label)) co_return fail(Code::kUnavailable, "{} is down", label);           \
-    if (refuse_next.fetch_sub(1) > 0) co_return fail(Code::kUnavailable, "{} does not listen yet", label);   \
-    auto answer = co_await inner->__VA_ARGS__;                                             \
-    co_return answer;                                                                      \
+  net::Task<http::ClientResponse> send(std::string label, api::Request request, Nodes::Body body) const override {
+    if (request.target.contains("/hashes?") && describe_delays.contains(label)) KR_CO_CHECK(co_await net::sleep_for(describe_delays.at(label)));
+    if (is_cut_off(label)) co_return fail(Code::kUnavailable, "{} is down", label);
+    if (refuse_next.fetch_sub(1) > 0) co_return fail(Code::kUnavailable, "{} does not listen yet", label);
+    co_return co_await Nodes::send(std::move(label), std::move(request), std::move(body));
   }
-  net::Task<StoreId> store_id(std::string label) override KR_WIRE_CALL(store_id(label))
-  net::Task<Seen> look(std::string label) override KR_WIRE_CALL(look(label))
-  net::Task<bool> has_room(std::string label) override KR_WIRE_CALL(has_room(label))
-  net::Task<Held> have(std::string label, Digest digest) override KR_WIRE_CALL(have(label, digest))
-  net::Task<void> stage(std::string label, std::string transfer, std::optional<Digest> digest, Body body) override
-      KR_WIRE_CALL(stage(label, transfer, digest, std::move(body)))
-  net::Task<StoreId> place(std::string label, std::string transfer, Digest digest) override
-      KR_WIRE_CALL(place(label, transfer, digest))
-  net::Task<StoreId> put(std::string label, std::string transfer, Digest digest, Body body) override
-      KR_WIRE_CALL(put(label, transfer, digest, std::move(body)))
-  net::Task<void> discard(std::string label, std::string transfer) override KR_WIRE_CALL(discard(label, transfer))
-  net::Task<content::SourcePtr> open(std::string label, Digest digest, std::uint64_t size, http::Range range) override KR_WIRE_CALL(open(label, digest, size, range))
-  net::Task<void> fetch(std::string label, Digest digest) override KR_WIRE_CALL(fetch(label, digest))
-  net::Task<void> let_go(std::string label, Digest digest, std::uint64_t epoch) override KR_WIRE_CALL(let_go(label, digest, epoch))
-  net::Task<void> write_back(std::string label, Digest digest, std::string place) override KR_WIRE_CALL(write_back(label, digest, place))
-  net::Task<void> refresh(std::string label, std::string name, Digest digest, Duration patience) override
-      KR_WIRE_CALL(refresh(label, name, digest, patience))
-  net::Task<content::SourcePtr> open_coming(std::string label, std::string name, Digest digest, std::uint64_t offset,
-                                            std::optional<std::uint64_t> length) override
-      KR_WIRE_CALL(open_coming(label, name, digest, offset, length))
-  net::Task<TorrentInfo> describe(std::string label, HashRequest request, GoesOn goes_on) override {
-    if (describe_delays.contains(label)) KR_CO_CHECK(co_await net::sleep_for(describe_delays.at(label)));
-    KR_WIRE_CALL(describe(label, request, goes_on))
-  }
-  net::Task<void> copy(std::string label, std::string name, Digest digest, std::string transfer) override
-      KR_WIRE_CALL(copy(label, name, digest, transfer))
-  net::Task<void> release(std::string label, std::vector<Digest> digests) override KR_WIRE_CALL(release(label, digests))
-#undef KR_WIRE_CALL
 };
 
 struct Node {
@@ -92,6 +66,7 @@ struct Node {
   std::filesystem::path folder;
   std::unique_ptr<blob::Store> store;
   std::unique_ptr<Wire> wire;
+  std::unique_ptr<Peers> peers;
   std::unique_ptr<Service> service;
   std::unique_ptr<content::Store> content;
   std::unique_ptr<http::Server> server;
@@ -126,18 +101,16 @@ class Cluster {
       auto node = std::make_unique<Node>();
       node->label = members[i].label;
       node->folder = temporary_.path() / node->label;
-      node->wire = std::make_unique<Wire>();
-      open(*node);
-      nodes_.push_back(std::move(node));
-    }
-    for (auto& node : nodes_) {
-      node->wire->inner = std::make_unique<HttpPeers>(*http_, [this, own = node->label](const std::string& label) -> std::optional<Address> {
+      node->wire = std::make_unique<Wire>(*http_, [this, own = node->label](const std::string& label) -> std::optional<Address> {
         const std::scoped_lock lock(addresses_mutex_);
         const auto third = thirds_.find(std::minmax(own, label));
         const auto found = addresses_.find(third == thirds_.end() ? label : third->second);
         if (found == addresses_.end()) return std::nullopt;
         return Address{.host = found->second.host, .port = found->second.port, .by_way = third != thirds_.end()};
       });
+      node->peers = std::make_unique<Peers>(*node->wire);
+      open(*node);
+      nodes_.push_back(std::move(node));
     }
   }
   ~Cluster() {
@@ -147,6 +120,7 @@ class Cluster {
     for (auto& node : nodes_) {
       node->server.reset();
       node->service.reset();
+      node->peers.reset();
       node->wire.reset();
       node->store.reset();
     }
@@ -276,11 +250,11 @@ class Cluster {
     options.have_timeout = std::chrono::seconds(10);
     options.place_grace = std::chrono::seconds(10);  // so that a slow machine changes no test's outcome
     options.buffer_bytes = 64 * 1024;
-    node.service = std::make_unique<Service>(options, ring_, *node.store, client_, *node.wire, loops_);
+    node.service = std::make_unique<Service>(options, ring_, *node.store, client_, *node.peers, loops_);
     node.content = std::make_unique<content::Store>(port_.blocks, node.service->reader, no_manifests_);
     http::Router router;
     add_internal_routes(router, *node.service);
-    add_passing_on(router, api::kBetweenNodes.relay, *http_, [this](const std::string& label) { return address_of(label); });
+    peers::add_passing_on(router, api::kBetweenNodes.relay, *http_, [this](const std::string& label) { return address_of(label); });
     if (more_) more_(router, node);
     node.server = std::make_unique<http::Server>(loops_, pool_, std::move(router), http::Limits{}, nullptr, "origin");
     if (!node.server->listen("127.0.0.1", 0)) std::abort();

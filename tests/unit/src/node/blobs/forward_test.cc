@@ -1,7 +1,5 @@
 // Two nodes that do not reach each other, and a third that reaches both.
 
-#include "src/node/blobs/forward.h"
-
 #include "tests/unit/src/node/blobs/cluster.h"
 
 namespace kraken::blobs {
@@ -24,7 +22,7 @@ TEST(ByWay, ABlobGetsToEveryOwnerAroundACutLink) {
       EXPECT_EQ(holder.store, cluster.service(cluster.index_of(holder.label)).store_id()) << holder.label;
     }
   }
-  Peers& peers = *cluster.node(2).wire;
+  Peers& peers = *cluster.node(2).peers;
   EXPECT_EQ(cluster.run(peers.have("node1", Digest::of("nobody's"))).error().code, Code::kNotFound);
 }
 
@@ -42,9 +40,10 @@ TEST(ByWay, ABlobIsReadFromItsOnlyHolderAroundACutLink) {
 // A third of a release that knows nothing of this has no such route. That is no word about the blob.
 TEST(ByWay, AThirdThatDoesNotPassItOnIsNoProofThatThereIsNoBlob) {
   Cluster cluster(1);
-  HttpPeers peers(cluster.http(), [&](const std::string&) {
-    return std::optional(Address{.host = "127.0.0.1", .port = cluster.node(0).server->port(), .by_way = true});
+  const test::Wire wire(cluster.http(), [&](const std::string&) {
+    return std::optional(ring::Address{.host = "127.0.0.1", .port = cluster.node(0).server->port(), .by_way = true});
   });
+  const Peers peers(wire);
   const auto held = cluster.run(peers.have("nobody", Digest::of("x")));
   EXPECT_EQ(held.error().code, Code::kUnavailable) << held.error().to_string();
 }

@@ -117,7 +117,7 @@ TEST(Push, WithTwoOfThreeOwnersLeavesACopyTask) {
   ASSERT_TRUE(placement);
   EXPECT_EQ(placement->missing, std::vector<std::string>{"node2"});
   cluster.set_down(2, false);
-  const auto fetched = cluster.run(cluster.service(0).peers.fetch("node2", digest));
+  const auto fetched = cluster.run(cluster.service(0).peers.command("node2", api::kBetweenNodes.fetch({digest})));
   ASSERT_TRUE(fetched) << fetched.error().to_string();
   EXPECT_TRUE(cluster.holds(2, digest));
   EXPECT_EQ(cluster.record(digest).row->holders.size(), 3U);
@@ -155,38 +155,41 @@ TEST(Push, NodesThatDidNotListenYetAreAskedAgainBeforeTheClientIsRefused) {
   EXPECT_GE(cluster.record(digest).row->holders.size(), 2U);
 }
 
-TEST(HttpPeers, AFailedProbeSaysNothingToTheCallsThatFollow) {
+TEST(BlobPeers, AFailedProbeSaysNothingToTheCallsThatFollow) {
   Cluster cluster(2);
   std::atomic<std::uint16_t> port{1};  // nobody listens there
-  HttpPeers peers(cluster.http(), [&](const std::string&) { return std::optional(Address{.host = "127.0.0.1", .port = port}); });
+  const test::Wire wire(cluster.http(), [&](const std::string&) { return std::optional(ring::Address{.host = "127.0.0.1", .port = port}); });
+  const Peers peers(wire);
   const Digest digest = Digest::of("none");
-  ASSERT_EQ(cluster.run(peers.store_id("node1")).error().code, Code::kUnavailable);
+  ASSERT_EQ(cluster.run(peers.look("node1")).error().code, Code::kUnavailable);
   port = cluster.node(1).server->port();
   EXPECT_EQ(cluster.run(peers.have("node1", digest)).error().code, Code::kNotFound) << "it was dialled";
 }
 
-TEST(HttpPeers, AProbeThatIsAnsweredEndsWhatAFailedCallHadSaid) {
+TEST(BlobPeers, AProbeThatIsAnsweredEndsWhatAFailedCallHadSaid) {
   Cluster cluster(2);
   std::atomic<std::uint16_t> port{1};
-  HttpPeers peers(cluster.http(), [&](const std::string&) { return std::optional(Address{.host = "127.0.0.1", .port = port}); });
+  const test::Wire wire(cluster.http(), [&](const std::string&) { return std::optional(ring::Address{.host = "127.0.0.1", .port = port}); });
+  const Peers peers(wire);
   const Digest digest = Digest::of("none");
   ASSERT_EQ(cluster.run(peers.have("node1", digest)).error().code, Code::kUnavailable);
   port = cluster.node(1).server->port();
-  ASSERT_TRUE(cluster.run(peers.store_id("node1")));
+  ASSERT_TRUE(cluster.run(peers.look("node1")));
   EXPECT_EQ(cluster.run(peers.have("node1", digest)).error().code, Code::kNotFound) << "it was dialled";
 }
 
-TEST(HttpPeers, ANodeThatStopsIsUnavailableAndDoesNotCancelWhoeverAsksIt) {
+TEST(BlobPeers, ANodeThatStopsIsUnavailableAndDoesNotCancelWhoeverAsksIt) {
   Cluster cluster(1);
   net::FilePool pool(1, 16);
   http::Router router;
   router.add(http::Method::kGet, "/internal/v1/store", [](http::Exchange& exchange) {
-    return exchange.reply(503, {{std::string(kCodeHeader), std::to_string(static_cast<unsigned>(Code::kCancelled))}}, "stopping");
+    return exchange.reply(503, {{std::string(api::kCodeHeader), std::to_string(static_cast<unsigned>(Code::kCancelled))}}, "stopping");
   });
   http::Server server(cluster.loops(), pool, std::move(router), http::Limits{}, nullptr, "origin");
   ASSERT_TRUE(server.listen("127.0.0.1", 0));
-  HttpPeers peers(cluster.http(), [&](const std::string&) { return std::optional(Address{.host = "127.0.0.1", .port = server.port()}); });
-  EXPECT_EQ(cluster.run(peers.store_id("node1")).error().code, Code::kUnavailable);
+  const test::Wire wire(cluster.http(), [&](const std::string&) { return std::optional(ring::Address{.host = "127.0.0.1", .port = server.port()}); });
+  const Peers peers(wire);
+  EXPECT_EQ(cluster.run(peers.look("node1")).error().code, Code::kUnavailable);
   server.stop(std::chrono::seconds(1));
 }
 

@@ -12,8 +12,8 @@ using namespace std::chrono_literals;
 TEST(Robots, ARotationOverlapsAndRestartsTheLifetime) {
   const WallTime start(std::chrono::days(20'000));
   Robot robot{.name = "ci", .may = {"pull"}, .on = {"a/**"}, .ttl_s = 10h / 1s};
-  const std::string first = Digest::of(robot.rotate(start, 0s)).hex();
-  const std::string second = Digest::of(robot.rotate(start + 9h, 5h)).hex();
+  const std::string first = Digest::of(rotate_secret(robot, start, 0s)).hex();
+  const std::string second = Digest::of(rotate_secret(robot, start + 9h, 5h)).hex();
   Robots robots;
   robots.set("ci", robot);
   EXPECT_EQ(robots.use(first, start + 599min).value().subject, "robot:ci");

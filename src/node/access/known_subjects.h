@@ -2,12 +2,21 @@
 // Whom a name that an administrator has typed stands for, so that no command reports success about nobody.
 //
 // The cluster knows a subject that has a password, a robot token or an enrollment, that a rule or group names, or that
-// a node has seen since it started. Threads: any loop. REQUIRES: the dependencies have a gate.
+// a node has seen since it started. Threads: any loop.
 
 #include "src/api/teams.h"
-#include "src/node/servers/admin/cluster/rights.h"
+#include "src/node/access/gate.h"
+#include "src/node/metadata/client.h"
+#include "src/node/peers/nodes.h"
 
-namespace kraken::admin {
+namespace kraken::access {
+
+/// Where the cluster knows subjects from. All outlive the task.
+struct SubjectRecords {
+  metadata::Client& metadata;
+  Gate& gate;
+  const peers::Nodes& nodes;
+};
 
 /// kInvalidArgument if nobody can be, or be in, this subject of a rule or member of a group.
 Result<> check_subject(std::string_view subject, const std::vector<config::Issuer>& issuers);
@@ -19,10 +28,10 @@ Result<api::Names> subjects_named(std::string_view name, const std::vector<confi
 Result<std::string> only_subject(std::string_view name, const api::Names& subjects);
 
 /// The known subjects of that name. kNotFound if there is none; kUnavailable if an unreachable node may know one.
-net::Task<api::Names> find_subjects(RightsDeps deps, std::string name);
+net::Task<api::Names> find_subjects(SubjectRecords records, std::string name);
 /// Fails likewise unless the cluster knows `name`, which is ROLE/LABEL.
-net::Task<> find_certificate_holder(RightsDeps deps, std::string name);
+net::Task<> find_certificate_holder(SubjectRecords records, std::string name);
 
-api::Seen seen_here(const access::Gate& gate, const api::Permissions::Subjects& request);
+api::Seen seen_here(const Gate& gate, const api::Permissions::Subjects& request);
 
-}  // namespace kraken::admin
+}  // namespace kraken::access

@@ -1,8 +1,8 @@
-#include "src/node/servers/admin/cluster/subjects.h"
+#include "src/node/access/known_subjects.h"
 
 #include <gtest/gtest.h>
 
-namespace kraken::admin {
+namespace kraken::access {
 namespace {
 
 std::vector<config::Issuer> sso_issuers(const std::string& groups = "") {
@@ -40,4 +40,4 @@ TEST(Subjects, AUsersNameMayBeThatOfAnyIssuer) {
 }
 
 }  // namespace
-}  // namespace kraken::admin
+}  // namespace kraken::access

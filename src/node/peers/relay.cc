@@ -1,4 +1,4 @@
-#include "src/node/blobs/forward.h"
+#include "src/node/peers/relay.h"
 
 #include <algorithm>
 #include <array>
@@ -9,7 +9,7 @@
 #include "http/url.h"
 #include "src/base/assert.h"
 
-namespace kraken::blobs {
+namespace kraken::peers {
 namespace {
 
 /// What belongs to one connection, or is made anew on each (RFC 9110 §7.6.1).
@@ -93,4 +93,4 @@ void add_passing_on(http::Router& router, const http::Route& route, http::Client
   router.add(route, pass);
 }
 
-}  // namespace kraken::blobs
+}  // namespace kraken::peers

@@ -10,7 +10,7 @@
 #include "http/router.h"
 #include "src/core/ring/current.h"
 
-namespace kraken::blobs {
+namespace kraken::peers {
 
 inline constexpr const char* kForwardedHeader = "Kraken-Forwarded";
 inline constexpr const char* kByWayHeader = "Kraken-By-Way";  // the receiver is the third: it sends the request on, itself or to nobody
@@ -28,4 +28,4 @@ std::string passed_on(const std::string& label, const std::string& target);
 /// /via/<label>/...: the rest, asked of that node, for those that do not reach it. `addresses`: of the same role as this router's.
 void add_passing_on(http::Router& router, const http::Route& route, http::Client& client, ring::Addresses addresses);
 
-}  // namespace kraken::blobs
+}  // namespace kraken::peers

@@ -1,0 +1,119 @@
+#include "src/node/peers/agents.h"
+
+#include <fmt/ranges.h>
+
+#include "consensus/group/node.h"
+#include "src/api/admin.h"
+#include "src/api/binder.h"
+#include "src/net/deadline.h"
+#include "src/net/parallel.h"
+
+namespace kraken::peers {
+namespace {
+
+using admin::Fleet;
+using admin::FleetAgent;
+
+net::Task<http::Answer> fetch_before(MonotonicTime deadline, net::Task<http::Answer> request) {
+  constexpr Duration kAgentTimeout = std::chrono::seconds(5);
+  if (system_clock().monotonic() >= deadline) co_return fail(Code::kDeadlineExceeded, "no time was left to ask it");
+  co_return co_await net::with_deadline(kAgentTimeout, std::move(request));
+}
+
+Result<> check_encryption(const Fleet& fleet) {
+  constexpr std::size_t kNamedMax = 3;
+  if (!fleet.unanswered.empty())
+    return fail(Code::kUnavailable, "cannot list the agents of all nodes ({}); try again",
+                fmt::join(fleet.unanswered, "; "));
+  std::vector<std::string> plain;
+  for (const FleetAgent& agent : fleet.agents)
+    if (!agent.can_encrypt) plain.push_back(agent.title());
+  if (plain.empty()) return {};
+  const std::string more = plain.size() > kNamedMax ? fmt::format(" and {} more", plain.size() - kNamedMax) : "";
+  plain.resize(std::min(plain.size(), kNamedMax));
+  return fail(Code::kConflict,
+              "these agents may send plaintext: {}{}. Upgrade them and remove their `p2p.encryption: off`, or set "
+              "that key on the nodes",
+              fmt::join(plain, ", "), more);
+}
+
+}  // namespace
+
+net::Task<http::ClientResponse> open_at_agent(http::Client& client, api::AgentAddress agent, api::Request request) {
+  if (agent.port == 0) co_return fail(Code::kUnsupported, "the agent has not reported the port of its API");
+  http::ClientRequest outgoing;
+  outgoing.method = request.method;
+  outgoing.host = std::move(agent.host);
+  outgoing.port = agent.port;
+  outgoing.timeout = request.timeout_or(outgoing.timeout);
+  outgoing.target = std::move(request.target);
+  outgoing.headers = std::move(request.headers);
+  outgoing.body = std::move(request.body);
+  outgoing.servers = net::Servers::kNamedOrAgents;
+  KR_CO_TRY(http::ClientResponse response, co_await client.send(std::move(outgoing)));
+  if (api::is_success(response.status)) co_return response;
+  KR_CO_TRY(const http::Answer answer, co_await read_failure(std::move(response)));
+  co_return std::unexpected(api::error_of(answer, "agent"));
+}
+
+net::Task<http::Answer> fetch_from_agent(http::Client& client, api::AgentAddress agent, api::Request request) {
+  const std::size_t bytes_max = request.limits.response_bytes;
+  KR_CO_TRY(auto response, co_await open_at_agent(client, std::move(agent), std::move(request)));
+  KR_CO_TRY(std::string body, co_await response.read_all(bytes_max));
+  co_return http::Answer{response.status, std::move(response.headers), std::move(body)};
+}
+
+net::Task<Fleet> Agents::list() const {
+  KR_CO_TRY(const auto nodes, co_await deps_.nodes.call_all(api::kStatus.node_agents(), ready(deps_.own())));
+  Fleet all{.unanswered = nodes.unanswered()};
+  for (const Fleet& node : nodes.values) all.agents.insert(all.agents.end(), node.agents.begin(), node.agents.end());
+  // An agent that has changed nodes is known to both for a while.
+  std::ranges::sort(all.agents, {}, [](const FleetAgent& one) { return std::tie(one.name, one.address, one.heard_s); });
+  all.agents.erase(std::ranges::unique(all.agents, {}, &FleetAgent::title).begin(), all.agents.end());
+  co_return all;
+}
+
+// What the nodes wait for comes first, because an older one does not pass on whether its agents encrypt.
+net::Task<> Agents::check_for_rollout(const group::Node& groups) const {
+  if (!deps_.finish_ends_plaintext) co_return Result<>();
+  const group::Rollout rollout = groups.membership().rollout;
+  if (rollout.version >= rollout.next || !rollout.waits_for.empty()) co_return Result<>();
+  KR_CO_TRY(const Fleet fleet, co_await list());
+  co_return check_encryption(fleet);
+}
+
+net::Task<std::vector<Result<http::Answer>>> Agents::fetch_each(std::vector<FleetAgent> agents, api::Request request,
+                                                                Duration timeout) const {
+  constexpr std::size_t kAgentsAtOnce = 128, kResponseBytesMax = 4096;
+  request.limits.response_bytes = kResponseBytesMax;
+  const MonotonicTime deadline = system_clock().monotonic() + timeout;
+  std::vector<net::Task<http::Answer>> calls;
+  calls.reserve(agents.size());
+  for (const FleetAgent& agent : agents)
+    calls.push_back(fetch_before(deadline, fetch_from_agent(deps_.client, {agent.address, agent.port}, request)));
+  co_return co_await net::parallel(std::move(calls), kAgentsAtOnce);
+}
+
+void Agents::add_route(http::Router& router) const {
+  const api::Binder serve(router, std::cref(deps_));
+  serve(api::kStatus.node_agents, [](const Deps& deps) { return deps.own(); });
+}
+
+Result<std::string> check_revocation(const Fleet& fleet, const std::string& name) {
+  const auto& agents = fleet.agents;
+  const auto host = std::ranges::find(agents, name, &FleetAgent::name);
+  const bool is_label =
+      host == agents.end() || host->identity.empty() || std::ranges::count(agents, name, &FleetAgent::identity) > 0;
+  if (!is_label)
+    return fail(Code::kConflict,
+                "nothing was revoked: {} uses the certificate of agent:{}. Revoke that name, which locks out every "
+                "host with that certificate ({} running)",
+                name, host->identity, std::ranges::count(agents, host->identity, &FleetAgent::identity));
+  std::vector<std::string> hosts;
+  for (const FleetAgent& agent : agents)
+    if (agent.identity == name) hosts.push_back(agent.title());
+  if (hosts.size() < 2) return "";
+  return fmt::format("these hosts shared the certificate, and are all locked out: {}", fmt::join(hosts, ", "));
+}
+
+}  // namespace kraken::peers

@@ -1,0 +1,1 @@
+kraken_unit_test(unit_src_node_peers THREADS SOURCES nodes_test.cc DEPS kraken_src_node_peers)
