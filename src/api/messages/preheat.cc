@@ -4,14 +4,14 @@
 
 namespace kraken {
 
-nlohmann::ordered_json preheat::AgedProgress::wire() const {
-  return nlohmann::ordered_json::array({age_ms, json_fields::encode(progress)});
+preheat::AgedProgress::Pair preheat::AgedProgress::wire() const {
+  return {json_fields::encode(age_ms), json_fields::encode(progress)};
 }
 
-Result<preheat::AgedProgress> preheat::AgedProgress::from_wire(const nlohmann::ordered_json& pair) try {
+Result<preheat::AgedProgress> preheat::AgedProgress::from_wire(const Pair& pair) try {
   AgedProgress aged;
-  json_fields::decode(pair.at(0), aged.age_ms);
-  json_fields::decode(pair.at(1), aged.progress);
+  json_fields::decode(pair[0], aged.age_ms);
+  json_fields::decode(pair[1], aged.progress);
   return aged;
 } catch (const std::exception& error) {
   return fail(Code::kProtocol, "{}", error.what());

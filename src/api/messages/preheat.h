@@ -2,6 +2,7 @@
 // The messages of preheat jobs between agents and nodes, and among nodes. An agent sends a Report and gets its Work.
 // Threads: plain values.
 
+#include <array>
 #include <map>
 #include <nlohmann/json_fwd.hpp>
 #include <set>
@@ -64,8 +65,9 @@ struct AgedProgress {
   std::uint32_t age_ms = 0;
   Progress progress{};
 
-  nlohmann::ordered_json wire() const;
-  static Result<AgedProgress> from_wire(const nlohmann::ordered_json& pair);
+  using Pair = std::array<nlohmann::ordered_json, 2>;
+  Pair wire() const;
+  static Result<AgedProgress> from_wire(const Pair& pair);
 };
 
 /// What one node has heard about a job. It travels as its map.

@@ -113,25 +113,25 @@ Result<InspectQuery> parse_inspect_query(const InspectParameters& parameter) {
 
 Result<std::string> answer_inspect(const InspectedNode& node, std::string_view path,
                                    const InspectParameters& parameter) {
-  if (path == "/inspect/tables") return tables_json(node.store.tables());
-  if (path == "/inspect/files") return answer_files(node, parameter);
-  if (path == "/inspect/checkpoint") return checkpoint_beside_metadata(node, parameter("directory"));
+  if (path == api::kInspect.tables.path) return tables_json(node.store.tables());
+  if (path == api::kInspect.files.path) return answer_files(node, parameter);
+  if (path == api::kInspect.checkpoint.path) return checkpoint_beside_metadata(node, parameter("directory"));
   KR_TRY(const InspectQuery query, parse_inspect_query(parameter));
-  if (path == "/inspect" && parameter("family").empty()) {
+  if (path == api::kInspect.rows.path && parameter("family").empty()) {
     KR_TRY(const auto families, count_families(node.store));
     return families_json(families);
   }
-  if (path == "/inspect") {
+  if (path == api::kInspect.rows.path) {
     KR_TRY(const auto page, inspect(node.store, query));
     return page_json(page);
   }
   if (!query.shard)
     return fail(Code::kInvalidArgument, "missing shard parameter; for example ?shard=0 for the system group");
-  if (path == "/inspect/check") {
+  if (path == api::kInspect.check.path) {
     KR_TRY(const auto check, check_shard(*node.store.snapshot(), *query.shard, node.blobs));
     return check_json(check);
   }
-  if (path == "/inspect/vote") {
+  if (path == api::kInspect.vote.path) {
     KR_TRY(const auto vote, inspect_vote(node.store, *query.shard));
     return vote_json(vote);
   }

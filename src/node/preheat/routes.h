@@ -30,9 +30,10 @@ struct Deps {
   registry::Interfaces images;       // `store` and `aliases`
   const tracker::Agents& agents;
   const peers::Nodes& nodes;
-  std::function<Duration(const std::string& label)> silence;  // see Fleet::Silence
-  kraken::jobs::Runner& runner;                               // stops first
-                                                              /// kDenied for an image that needs a pull secret.
+  /// See Fleet::Silence.
+  std::function<Duration(const std::string& label)> silence;
+  kraken::jobs::Runner& runner;  // stops first
+                                 /// kDenied for an image that needs a pull secret.
   std::function<net::Task<>(Repository, std::string object)> check_public = {};
 };
 

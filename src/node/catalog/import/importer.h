@@ -2,6 +2,7 @@
 // A node's side of the `huggingface` upstream: resolves revisions, chooses the node that imports a commit, and finds
 // the file that a blob is. Threads: any loop. Lifetime: stop() before the references go.
 
+#include "src/core/ring/current.h"
 #include "src/node/blobs/runs.h"
 #include "src/node/catalog/import/builder.h"
 #include "src/node/catalog/import/upstream_reads.h"
