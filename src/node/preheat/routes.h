@@ -5,9 +5,9 @@
 #include <memory>
 
 #include "http/router.h"
-#include "src/node/blobs/forward.h"
 #include "src/node/blobs/service.h"
 #include "src/node/metadata/settings_follower.h"
+#include "src/node/peers/nodes.h"
 #include "src/node/preheat/fetch.h"
 #include "src/node/tracker/agents.h"
 #include "src/node/work/routes.h"
@@ -29,9 +29,9 @@ struct Deps {
   blobs::BackendImporter* importer;  // null without backends
   registry::Interfaces images;       // `store` and `aliases`
   const tracker::Agents& agents;
-  const ring::CurrentRing& ring;
-  http::Client& client;
-  ring::Addresses admin_addresses;
+  const peers::Nodes& nodes;
+  /// See Fleet::Silence.
+  std::function<Duration(const std::string& label)> silence;
   kraken::jobs::Runner& runner;  // stops first
                                  /// kDenied for an image that needs a pull secret.
   std::function<net::Task<>(Repository, std::string object)> check_public = {};
