@@ -102,13 +102,12 @@ void Admittance::share_rights() {
 
 net::Task<> Admittance::run(const admin::StatusDeps& cluster, std::vector<config::AccessRule> former_rules) {
   const metadata::Settings settings = deps_.client.settings();
-  net::Scope& scope = *deps_.runtime.watching;
-  scope.spawn("node.closed", deps_.followed.follow(settings, kClosed.prefix, [this](const auto&) { note_record(); }));
+  net::WorkerScope& scope = *deps_.runtime.watching;
+  scope.add(deps_.followed.follow(settings, kClosed.prefix, [this](const auto&) { note_record(); }));
   if (has_logins()) {
     has_former_rules_ = !former_rules.empty() && !has_switched_;  // an open cluster did not rely on them
     deps_.runtime.gate->set_first_rules(has_former_rules_ ? std::move(former_rules) : access::rules_of_new_cluster());
-    scope.spawn("node.rights",
-                deps_.followed.follow(settings, metadata::kRightsPrefix, [this](const auto&) { share_rights(); }));
+    scope.add(deps_.followed.follow(settings, metadata::kRightsPrefix, [this](const auto&) { share_rights(); }));
   }
 
   while (!is_known_) {
@@ -127,12 +126,11 @@ net::Task<> Admittance::run(const admin::StatusDeps& cluster, std::vector<config
   auto written = co_await deps_.runtime.pool->run(write);
   KR_CO_CHECK(unless_cancelled(std::move(written)));
 
-  while (has_logins() || access_.open) {
-    auto step = has_logins() ? close() : reopen(cluster);
-    auto done = co_await std::move(step);
-    KR_CO_CHECK(unless_cancelled(std::move(done)));
-    KR_CO_CHECK(co_await net::sleep_for(has_logins() && !is_closed_ ? kLookSoon : kLookAgain));
-  }
+  if (has_logins() || access_.open)
+    scope.add({.name = "access.record",
+               .step = [this, &cluster] { return has_logins() ? close() : reopen(cluster); },
+               .pause = [this] { return has_logins() && !is_closed_ ? kLookSoon : kLookAgain; },
+               .first = net::Worker::kAtOnce});
   co_return Result<>();
 }
 

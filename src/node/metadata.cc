@@ -194,9 +194,9 @@ Result<metadata::ClientOptions> Metadata::client_options() {
 }
 
 void Metadata::start(const admin::StatusDeps& cluster) {
-  teams->start(*runtime_.watching);
-  runtime_.watching->spawn("node.pause", settings.follow(client->settings(), metadata::kDeletionPaused.prefix,
-                                                         std::bind_front(&Metadata::note_pause, this)));
+  teams->add_workers(*runtime_.watching);
+  runtime_.watching->add(settings.follow(client->settings(), metadata::kDeletionPaused.prefix,
+                                         std::bind_front(&Metadata::note_pause, this)));
   runtime_.watching->spawn("node.admittance", admit(cluster));
 }
 
@@ -240,7 +240,6 @@ void Metadata::stop() {
 
 void Metadata::set_listener(ShardListener* listener) {
   listener_ = listener;
-  if (listener == nullptr) return;
   for (const group::ShardStatus& status : groups->status())
     if (status.shard != group::kSystemShard && status.serving) listener->leadership(status.shard, true);
 }

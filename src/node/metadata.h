@@ -49,7 +49,7 @@ class Metadata final : private metadata::state::Observer {
   /// Stops the groups and flushes the store.
   void stop();
 
-  /// Also reports the shards that this node already leads. Null removes the listener, which must live until stop().
+  /// Also reports the shards that this node already leads. The listener must live until stop().
   void set_listener(ShardListener* listener);
   /// kDenied if a rule would allow more than it did before the upgrade. kUnavailable if that is not known yet.
   Result<> check_rules(const config::Access& access) const;

@@ -51,6 +51,7 @@ Result<> Servers::open() {
       .client = *runtime_.client,
       .admin_addresses = metadata_.ways(config_.admin.port),
       .runner = *jobs_.runner,
+      .workers = runtime_.workers,
       .check_public = std::bind_front(&teams::PullSecrets::check_public, &metadata_.teams->pull_secrets)});
   pause_relay_ = std::make_unique<PauseRelay>(external_.backends ? external_.backends->pauses() : backend::Pauses(),
                                               *runtime_.client, membership_.ring(), runtime_.label,
@@ -145,7 +146,6 @@ Result<> Servers::start_admin() {
 }
 
 Result<> Servers::start() {
-  preheat_->start();
   net::ListenAddresses& host = runtime_.own_address->listen();
   KR_CHECK(origin_server_->listen(host, config_.origin.port));
   KR_CHECK(tracker_server_->listen(host, config_.tracker.port));
@@ -154,15 +154,13 @@ Result<> Servers::start() {
   KR_CHECK(proxy_server_->listen(host, config_.proxy.port));
   if (config_.proxy.balanced_port != 0) KR_CHECK(proxy_server_->listen(host, config_.proxy.balanced_port));
   admin::start_monitor(*runtime_.watching, status_);
-  runtime_.watching->spawn("node.joining", joining_->watch());
-  runtime_.watching->spawn("node.agent_names", joining_->reserve_names());
-  runtime_.watching->spawn("node.metadata_directory", health_.watch_metadata());
-  runtime_.watching->spawn("node.rates", rates_.run());
+  joining_->add_workers(*runtime_.watching);
+  runtime_.watching->add(health_.watch_metadata());
+  runtime_.watching->add(rates_.watch());
   return {};
 }
 
 void Servers::stop() {
-  preheat_->stop();
   pause_relay_->stop();
   std::vector<std::thread> stopping;
   for (http::Server* server :

@@ -37,10 +37,11 @@ Result<void> Storage::open() {
   options.responds = [this](const std::string& label) { return metadata_.liveness->answers(label); };
   blobs = std::make_unique<blobs::Service>(std::move(options), membership_.ring(), *files, *metadata_.client, *peers,
                                            *runtime_.loops);
+  blobs->add_workers(*runtime_.watching);
   registry_blobs = std::make_unique<proxy::ClusterBlobs>(*blobs, *metadata_.client, *runtime_.client, runtime_.label,
                                                          metadata_.ways(config_.proxy.port));
-  upstream_lists =
-      std::make_unique<blobs::UpstreamLists>(runtime_.jobs_loop->executor(), config_.build_index.upstream_tag_ttl);
+  upstream_lists = std::make_unique<blobs::UpstreamLists>(runtime_.workers, runtime_.jobs_loop->executor(),
+                                                          config_.build_index.upstream_tag_ttl);
   if (external_.backends)
     backend_names = std::make_unique<blobs::BackendNames>(*external_.backends, *metadata_.client, *upstream_lists,
                                                           config_.build_index.write_through);
@@ -51,29 +52,17 @@ Result<void> Storage::open() {
   hub_importer = std::make_unique<hub::Importer>(
       hub::Importer::Deps{external_.backends.get(), *metadata_.client, *blobs, *content, manifest_reader(),
                           *runtime_.pool, *runtime_.client, std::bind_front(&Storage::nodes_before, this)},
-      runtime_.jobs_loop->executor());
+      runtime_.workers, runtime_.jobs_loop->executor());
   if (external_.backends) {
     external_.backends->set_hub_catalog(*hub_importer);
     importer = std::make_unique<blobs::BackendImporter>(*external_.backends, *metadata_.client, *blobs, *upstream_lists,
-                                                        *hub_importer, manifest_reader(), *runtime_.jobs_loop,
-                                                        config_.build_index.upstream_tag_ttl);
+                                                        *hub_importer, manifest_reader(), runtime_.workers,
+                                                        *runtime_.jobs_loop, config_.build_index.upstream_tag_ttl);
     metadata_.client->set_importer(importer.get());
     misplaced_tags = std::make_unique<tasks::MisplacedTags>(*metadata_.client, *external_.backends);
+    runtime_.watching->add(misplaced_tags->watch());
   }
   return {};
-}
-
-void Storage::start() {
-  if (external_.backend_health) runtime_.watching->spawn("node.backends", external_.backend_health->run());
-  if (external_.upstreams) runtime_.watching->spawn("node.upstreams", external_.upstreams->run());
-  if (misplaced_tags) runtime_.watching->spawn("node.misplaced_tags", misplaced_tags->run());
-}
-
-void Storage::stop() {
-  hub_importer->stop();
-  if (importer) importer->stop();
-  upstream_lists->stop();
-  blobs->stop();
 }
 
 std::vector<ring::Address> Storage::nodes_before(const Digest& key) const {

@@ -23,8 +23,6 @@ class Storage {
   Storage(Runtime& runtime, Membership& membership, ExternalServices& external, Metadata& metadata)
       : runtime_(runtime), membership_(membership), external_(external), metadata_(metadata) {}
   Result<> open();
-  void start();
-  void stop();
 
   /// For upkeep of the catalog. It also reads blocked manifests, so nothing may serve what it returns.
   metadata::ManifestReader manifest_reader();

@@ -195,16 +195,15 @@ void Gate::refresh() {
   }
 }
 
-net::Task<void> Gate::watch(net::FilePool& pool) {
-  const auto work = [this]() -> Result<> {
-    refresh();
-    return {};
-  };
-  for (;;) {
-    KR_CO_CHECK(co_await net::sleep_for(kRefreshEvery));
-    (void)co_await pool.run(work);  // if the pool is full, the next round does it
-    KR_CO_CHECK(co_await authenticator_.issuers().renew());
-  }
+net::Worker Gate::watch(net::FilePool& pool) {
+  return {.name = "access", .step = [this, &pool] { return refresh_all(pool); }, .every = kRefreshEvery};
+}
+
+net::Task<void> Gate::refresh_all(net::FilePool& pool) {
+  const auto read_files = net::blocking_step(pool, [this] { refresh(); });
+  const auto read = co_await read_files();
+  KR_CO_CHECK(co_await authenticator_.issuers().renew());
+  co_return read;
 }
 
 bool Gate::is_in_users_file(const std::string& user) const {

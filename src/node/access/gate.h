@@ -11,6 +11,7 @@
 
 #include "config/access.h"
 #include "http/rules.h"
+#include "src/net/workers.h"
 #include "src/node/access/audit.h"
 #include "src/node/access/decision.h"
 #include "src/node/access/directory.h"
@@ -87,8 +88,8 @@ class Gate {
   net::Task<> store_first_rules(metadata::Settings settings) const;
   /// Reads the users file again, keeping the previous users if it is invalid, and probes the audit log. Blocks.
   void refresh();
-  /// Refreshes every ten seconds until cancelled.
-  net::Task<void> watch(net::FilePool& pool);
+  /// A worker that refreshes every ten seconds, and renews the keys of issuers.
+  net::Worker watch(net::FilePool& pool);
 
   /// Directory::state of what was shared; "" before that.
   std::string shared_state() const { return policy()->shared_state; }
@@ -99,6 +100,7 @@ class Gate {
   std::string audit_problem() const;
 
  private:
+  net::Task<void> refresh_all(net::FilePool& pool);
   /// Replaced as a whole, so that a request sees one consistent version.
   struct Policy {
     config::Access config;

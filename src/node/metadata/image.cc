@@ -7,6 +7,7 @@
 #include "src/node/metadata/catalog.h"
 #include "src/node/metadata/client_ask.h"
 #include "src/node/metadata/lost.h"
+#include "src/node/metadata/pages.h"
 
 namespace kraken::metadata {
 
@@ -67,11 +68,10 @@ net::Task<> import_stored_parts(Client& client, Repository repository, ManifestR
 
 net::Task<std::vector<Digest>> referrers_of(Client& client, Repository repository, DigestName subject) {
   std::vector<Digest> found;
-  for (std::optional<Digest> after;; after = found.back()) {
-    KR_CO_TRY(const auto page, co_await client.list_referrers(repository, subject.key(), after));
-    for (const auto& referrer : page.referrers) found.push_back(referrer.manifest);
-    if (!page.more || page.referrers.empty()) co_return found;
-  }
+  const Pages pages(client, client.shards().of(repository), state::ListReferrers{repository, subject.key(), {}},
+                    Read::kLinearizable);
+  KR_CO_CHECK(co_await for_each_row(pages, [&](const auto& referrer) { found.push_back(referrer.manifest); }));
+  co_return found;
 }
 
 net::Task<std::vector<state::NamedTag>> attached_tags(Client& client, Repository repository, Digest subject) {
@@ -81,18 +81,18 @@ net::Task<std::vector<state::NamedTag>> attached_tags(Client& client, Repository
 net::Task<std::vector<state::NamedTag>> tags_of(Client& client, Repository repository, std::string prefix) {
   const std::uint32_t limit = prefix.empty() ? state::kPageMax : 16;
   std::vector<state::NamedTag> found;
-  for (std::string after = prefix.substr(0, prefix.empty() ? 0 : prefix.size() - 1);;) {
-    KR_CO_TRY(auto page, co_await client.list_tags(repository, after, limit));
+  const std::string before_first = prefix.substr(0, prefix.empty() ? 0 : prefix.size() - 1);
+  for (auto pages = tag_pages(client, repository, limit, before_first); pages.has_next();) {
+    KR_CO_TRY(auto page, co_await pages.next());
     for (state::NamedTag& tag : page.tags) {
-      after = tag.tag.str();
-      if (after.starts_with(prefix)) {
+      if (tag.tag.str().starts_with(prefix)) {
         found.push_back(std::move(tag));
-      } else if (after > prefix) {
+      } else if (tag.tag.str() > prefix) {
         co_return found;
       }
     }
-    if (!page.more || page.tags.empty()) co_return found;
   }
+  co_return found;
 }
 
 net::Task<Sha512Names> sha512_names(Client& client, std::string text, std::string media_type) {

@@ -1,6 +1,7 @@
 #include "src/node/metadata/settings.h"
 
 #include "src/node/metadata/client_ask.h"
+#include "src/node/metadata/pages.h"
 
 namespace kraken::metadata {
 namespace {
@@ -9,11 +10,12 @@ constexpr int kUpdateAttemptsMax = 20;  // each failure is another writer's succ
 
 net::Task<std::vector<Setting>> list_settings(Client& client, std::string prefix, Read read) {
   std::vector<Setting> found;
-  for (state::ListSettings question{std::move(prefix), {}};; question.after = found.back().name) {
-    KR_CO_TRY(auto page, co_await ask(client, kSystemShard, question, read));
-    for (auto& [name, row] : page.settings) found.push_back({std::move(name), std::move(row.value), row.revision});
-    if (!page.more || found.empty()) co_return found;
-  }
+  const auto add = [&found](state::NamedSetting& one) {
+    found.push_back({std::move(one.name), std::move(one.row.value), one.row.revision});
+  };
+  KR_CO_CHECK(
+      co_await for_each_row(Pages(client, kSystemShard, state::ListSettings{std::move(prefix), {}}, read), add));
+  co_return found;
 }
 
 net::Task<Setting> get_setting(Client& client, std::string name, Read read) {

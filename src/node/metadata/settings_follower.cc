@@ -10,6 +10,13 @@ namespace kraken::metadata {
 
 using namespace std::chrono_literals;
 
+namespace {
+
+/// A followed prefix is read again after this time even if nothing seems to have changed.
+constexpr Duration kRereadAfter = 5min;
+
+}  // namespace
+
 void SettingsFollower::changed(std::string_view prefix) {
   constexpr std::size_t kStaleMax = 1000;
   const std::scoped_lock lock(mutex_);
@@ -37,39 +44,42 @@ Result<> SettingsFollower::load(const kv::View& store, std::string_view prefix, 
   return {};
 }
 
-net::Task<> SettingsFollower::follow(Settings settings, std::string_view prefix, Listener listener, Duration pause) {
+net::Worker SettingsFollower::follow(Settings settings, std::string_view prefix, Listener listener, Duration pause) {
   const std::scoped_lock lock(mutex_);
-  auto& [whole, followed] = *followed_.try_emplace(std::string(prefix)).first;
+  const std::string whole(prefix);
+  Followed& followed = followed_[whole];
   followed.stale = {whole};
-  return keep_following(settings, followed, whole, std::move(listener), pause);
+  followed.read_at.reset();
+  return {.name = "settings:" + whole,
+          .step = [=, this, &followed] { return read_stale(settings, followed, whole, listener, pause); },
+          .pause = [&followed] { return *followed.read_at + kRereadAfter - system_clock().monotonic(); },
+          .first = net::Worker::kAtOnce,
+          .woken_by = &followed.changed,
+          .retry = Backoff{1s, 1s}};
 }
 
-net::Task<> SettingsFollower::keep_following(Settings settings, Followed& followed, std::string prefix,
-                                             Listener listener, Duration pause) {
-  for (bool is_first = true;;) {
-    const std::uint64_t seen = followed.changed.version();
-    std::set<std::string> stale;
-    {
-      const std::scoped_lock lock(mutex_);
-      stale.swap(followed.stale);
-    }
-    Reads reads;
-    for (const std::string& part : stale) {
-      auto found = co_await settings.list(part, Read::kLocal);
-      if (!found && found.error().code == Code::kCancelled) co_return std::unexpected(found.error());
-      if (!found) break;
-      reads.emplace(part, *std::move(found));
-    }
-    const bool is_read = reads.size() == stale.size();
-    if (is_read) replace(std::move(reads), listener, std::exchange(is_first, false));
-    if (!is_read || pause > 0s) KR_CO_CHECK(co_await net::sleep_for(is_read ? pause : 1s));
-    if (is_read) {
-      const auto waited = co_await followed.changed.wait(seen, 5min);
-      if (waited) continue;
-      if (waited.error().code == Code::kCancelled) co_return waited;
-    }
-    changed(prefix);  // after a failure, and now and then even if nothing seems to have changed
+net::Task<> SettingsFollower::read_stale(Settings settings, Followed& followed, std::string prefix,
+                                         const Listener& listener, Duration pause) {
+  std::set<std::string> stale;
+  {
+    const std::scoped_lock lock(mutex_);
+    stale.swap(followed.stale);
   }
+  if (followed.read_at && system_clock().monotonic() >= *followed.read_at + kRereadAfter) stale = {prefix};
+  if (stale.empty()) co_return Result<>();
+  Reads reads;
+  for (const std::string& part : stale) {
+    auto found = co_await settings.list(part, Read::kLocal);
+    if (!found) {
+      changed(prefix);
+      co_return std::unexpected(std::move(found).error());
+    }
+    reads.emplace(part, *std::move(found));
+  }
+  replace(std::move(reads), listener, !followed.read_at.has_value());
+  followed.read_at = system_clock().monotonic();
+  if (pause > 0s) KR_CO_CHECK(co_await net::sleep_for(pause));
+  co_return Result<>();
 }
 
 net::Task<> SettingsFollower::catch_up(Settings settings, std::string prefix) const {

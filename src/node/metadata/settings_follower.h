@@ -1,6 +1,7 @@
 #pragma once
 // This node's copy of the settings below some prefixes, for callers that cannot wait. A change costs one read, however
-// many settings there are. Threads: any. A listener runs on the thread that called `load` or `follow`.
+// many settings there are. Threads: any. A listener runs on the thread that called `load`, or on the
+// worker's loop.
 
 #include <functional>
 #include <map>
@@ -9,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "src/net/event.h"
+#include "src/net/workers.h"
 #include "src/node/metadata/settings.h"
 #include "storage/kv/view.h"
 
@@ -24,9 +25,9 @@ class SettingsFollower {
   void changed(std::string_view prefix);
   /// Reads what the store has, before Raft has started.
   Result<> load(const kv::View& store, std::string_view prefix, const Listener& listener);
-  /// Until cancelled. The listener hears the first successful read even if it finds nothing, and then changes at most
-  /// once per `pause`. REQUIRES: no other followed prefix overlaps this one.
-  net::Task<> follow(Settings settings, std::string_view prefix, Listener listener, Duration pause = {});
+  /// A worker whose listener hears the first successful read even if it finds nothing, and then changes at most once
+  /// per `pause`. REQUIRES: no other followed prefix overlaps this one.
+  net::Worker follow(Settings settings, std::string_view prefix, Listener listener, Duration pause = {});
   /// Waits a few seconds until the listener has heard what the cluster has below `prefix`.
   net::Task<> catch_up(Settings settings, std::string prefix) const;
   /// In byte order.
@@ -36,11 +37,12 @@ class SettingsFollower {
   struct Followed {
     std::set<std::string> stale;  // prefixes
     net::Event changed;
+    std::optional<MonotonicTime> read_at;  // only the worker uses it
   };
   using Reads = std::map<std::string, std::vector<Setting>>;  // by prefix
 
-  net::Task<> keep_following(Settings settings, Followed& followed, std::string prefix, Listener listener,
-                             Duration pause);
+  net::Task<> read_stale(Settings settings, Followed& followed, std::string prefix, const Listener& listener,
+                         Duration pause);
   void replace(Reads reads, const Listener& listener, bool is_first);
   std::vector<Setting> copy_below(std::string_view prefix) const;  // REQUIRES: the mutex is held
 

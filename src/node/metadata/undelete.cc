@@ -6,6 +6,7 @@
 #include "src/node/metadata/catalog.h"
 #include "src/node/metadata/client_ask.h"
 #include "src/node/metadata/image.h"
+#include "src/node/metadata/pages.h"
 #include "src/node/metadata/state/mutants.h"
 
 namespace kraken::metadata {
@@ -16,12 +17,9 @@ using state::DeletedTag;
 net::Task<std::vector<DeletedTag>> all_deleted(Client& client, Repository repository) {
   std::vector<DeletedTag> found;
   const ShardId shard = client.shards().of(repository);
-  for (state::ListDeletedTags question{.repository = std::move(repository), .only = {}, .after = {}};;) {
-    KR_CO_TRY(const auto page, co_await ask(client, shard, question, Read::kLinearizable));
-    found.insert(found.end(), page.tags.begin(), page.tags.end());
-    if (!page.more) co_return found;
-    question.after = found.back().tag.str();
-  }
+  const Pages pages(client, shard, state::ListDeletedTags{std::move(repository), {}, {}}, Read::kLinearizable);
+  KR_CO_CHECK(co_await for_each_row(pages, [&](DeletedTag& tag) { found.push_back(std::move(tag)); }));
+  co_return found;
 }
 
 /// Makes the tags and referrer lists answer with the manifest's SHA-512, if it was ever pushed by that.
@@ -76,12 +74,11 @@ net::Task<> restore_attachments(Client& client, ManifestReader read, Repository 
       KR_CO_TRY(const bool is_later, co_await deleted_since(client, repository, tag, tombstone));
       if (is_later) attachments.emplace_back(tag.tag);
     }
-    state::ListDeletedReferrers question{repository, part.digest, tombstone.provenance.time_ms, std::nullopt};
-    do {
-      KR_CO_TRY(const auto page, co_await ask(client, client.shards().of(repository), question, Read::kLinearizable));
+    const state::ListDeletedReferrers question{repository, part.digest, tombstone.provenance.time_ms, std::nullopt};
+    for (Pages pages(client, client.shards().of(repository), question, Read::kLinearizable); pages.has_next();) {
+      KR_CO_TRY(const auto page, co_await pages.next());
       attachments.insert(attachments.end(), page.manifests.begin(), page.manifests.end());
-      question.after = page.last;
-    } while (question.after);
+    }
   }
   for (const auto& attachment : attachments) {
     const auto restored = co_await undelete(client, read, repository, attachment, actor);

@@ -42,32 +42,32 @@ class Tally {
 
 }  // namespace
 
-void Coordinator::start() {
-  scope_.spawn("preheat.jobs", jobs_.follow());
-  scope_.spawn("preheat.coordinator", loop());
+Coordinator::Coordinator(Jobs& jobs, Fleet& fleet, const Deps& deps)
+    : jobs_(jobs), fleet_(fleet), deps_(deps), scope_(deps.workers, deps.runner.executor()) {
+  scope_.add(jobs_.follow());
+  scope_.add({.name = "preheat",
+              .step = [this] { return advance_all(); },
+              .every = 1s,
+              .on_failure = {log::Level::kDebug, "preheat.retry"}});
 }
 
-net::Task<> Coordinator::loop() {
-  std::map<std::string, std::shared_ptr<Run>> runs;
-  for (std::uint64_t round = 0;; ++round) {
-    KR_CO_CHECK(co_await net::sleep_for(1s));
-    fleet_.forget_ended_jobs();
-    const Jobs::List jobs = jobs_.local();
-    const bool leads = !jobs->empty() && deps_.leads();
-    auto ended = std::exchange(runs, {});
-    std::vector<net::Task<>> steps;
-    for (const Job& job : in_turns(*jobs)) {
-      if (!leads) break;
-      if (!runs.insert(ended.extract(job.id)).inserted) runs[job.id] = std::make_shared<Run>();
-      steps.push_back(advance(job, runs[job.id]));
-    }
-    for (const auto& [id, run] : ended)
-      if (run->fetch) run->fetch->stop({Code::kCancelled, "the job has ended or moved to another node"});
-    if (leads && (!ended.empty() || round % 600 == 0)) steps.push_back(jobs_.prune());
-    const auto results = co_await net::parallel(std::move(steps), 16);
-    for (const auto& result : results)
-      if (!result) log::debug("preheat.retry", "error=\"{}\"", result.error().detail);
+net::Task<> Coordinator::advance_all() {
+  const bool is_prune_due = rounds_++ % 600 == 0;
+  fleet_.forget_ended_jobs();
+  const Jobs::List jobs = jobs_.local();
+  const bool leads = !jobs->empty() && deps_.leads();
+  auto ended = std::exchange(runs_, {});
+  std::vector<net::Task<>> steps;
+  for (const Job& job : in_turns(*jobs)) {
+    if (!leads) break;
+    if (!runs_.insert(ended.extract(job.id)).inserted) runs_[job.id] = std::make_shared<Run>();
+    steps.push_back(advance(job, runs_[job.id]));
   }
+  for (const auto& [id, run] : ended)
+    if (run->fetch) run->fetch->stop({Code::kCancelled, "the job has ended or moved to another node"});
+  if (leads && (!ended.empty() || is_prune_due)) steps.push_back(jobs_.prune());
+  for (const auto& result : co_await net::parallel(std::move(steps), 16)) KR_CO_CHECK(result);
+  co_return Result<>();
 }
 
 net::Task<> Coordinator::advance(Job job, std::shared_ptr<Run> run) {

@@ -1,8 +1,8 @@
 #pragma once
 // Advances preheat jobs while this node leads the system group: fetches each image to the nodes, then sums up what the
-// agents report. Threads: start and stop from any but a loop; the rest runs on one loop.
+// agents report. Threads: one loop.
 
-#include "src/net/scope.h"
+#include "src/net/workers.h"
 #include "src/node/preheat/fleet.h"
 #include "src/node/preheat/routes.h"
 
@@ -10,11 +10,8 @@ namespace kraken::preheat {
 
 class Coordinator {
  public:
-  /// The references and interfaces live until stop().
-  Coordinator(Jobs& jobs, Fleet& fleet, const Deps& deps)
-      : jobs_(jobs), fleet_(fleet), deps_(deps), scope_(deps.runner.executor()) {}
-  void start();
-  void stop() { scope_.stop_and_wait(); }
+  /// The references and interfaces live until the Workers have stopped.
+  Coordinator(Jobs& jobs, Fleet& fleet, const Deps& deps);
 
  private:
   /// A job's state in memory. The next leader rebuilds it.
@@ -25,7 +22,7 @@ class Coordinator {
     std::shared_ptr<jobs::Run> fetch;
   };
 
-  net::Task<> loop();
+  net::Task<> advance_all();
   net::Task<> advance(Job job, std::shared_ptr<Run> run);
   net::Task<> fetch(Job job, std::shared_ptr<Run> run, jobs::Run& own);
   net::Task<> try_fetch(const Job& job, Run& run, const jobs::Run& own);
@@ -35,7 +32,9 @@ class Coordinator {
   Fleet& fleet_;
   const Deps& deps_;
   std::size_t fetching_ = 0;  // jobs
-  net::Scope scope_;          // last
+  std::map<std::string, std::shared_ptr<Run>> runs_;  // by job
+  std::uint64_t rounds_ = 0;
+  net::WorkerScope scope_;  // last
 };
 
 }  // namespace kraken::preheat

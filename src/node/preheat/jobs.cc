@@ -58,7 +58,7 @@ Jobs::List Jobs::local() const {
   return local_;
 }
 
-net::Task<> Jobs::follow() {
+net::Worker Jobs::follow() {
   constexpr std::chrono::milliseconds kBurst{200};
   return followed_.follow(
       client_.settings(), metadata::kPreheatPrefix, [this](const auto&) { apply_changes(); }, kBurst);

@@ -66,8 +66,8 @@ class Jobs {
   /// Both outlive this.
   Jobs(metadata::Client& client, metadata::SettingsFollower& followed) : client_(client), followed_(followed) {}
 
-  /// Keeps local() current until cancelled.
-  net::Task<> follow();
+  /// A worker that keeps local() current.
+  net::Worker follow();
   List local() const;
   /// Linearizable.
   net::Task<List> read();

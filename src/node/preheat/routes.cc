@@ -237,8 +237,6 @@ Service::Service(Deps dependencies)
       coordinator(std::make_unique<Coordinator>(*jobs, *fleet, deps)) {}
 
 Service::~Service() = default;
-void Service::start() { coordinator->start(); }
-void Service::stop() { coordinator->stop(); }
 bool Service::has_work() const { return fleet->has_work(); }
 
 net::Task<std::vector<jobs::Record>> Service::records() {

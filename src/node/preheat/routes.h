@@ -33,16 +33,14 @@ struct Deps {
   http::Client& client;
   ring::Addresses admin_addresses;
   kraken::jobs::Runner& runner;  // stops first
-                                 /// kDenied for an image that needs a pull secret.
+  net::Workers& workers;
+  /// kDenied for an image that needs a pull secret.
   std::function<net::Task<>(Repository, std::string object)> check_public = {};
 };
 
 struct Service final : kraken::jobs::ClusterJobs {
   explicit Service(Deps dependencies);
   ~Service() override;
-  void start();
-  /// Not on a loop. Repeating it is harmless.
-  void stop();
   /// For heartbeat responses: whether some agent has a job.
   bool has_work() const;
   net::Task<std::vector<kraken::jobs::Record>> records() override;

@@ -36,10 +36,12 @@ Service::Service(Deps dependencies, const kv::View& store) : deps(dependencies) 
   std::ignore = deps.settings.load(store, kPolicyPrefix, std::bind_front(&Service::apply, this));
 }
 
-void Service::start(net::Scope& scope) {
-  scope.spawn("teams.rows",
-              deps.settings.follow(deps.metadata.settings(), kPolicyPrefix, std::bind_front(&Service::apply, this)));
-  scope.spawn("teams.upkeep", keep_up());
+void Service::add_workers(net::WorkerScope& scope) {
+  scope.add(deps.settings.follow(deps.metadata.settings(), kPolicyPrefix, std::bind_front(&Service::apply, this)));
+  scope.add({.name = "teams.upkeep",
+             .step = [this] { return keep_up(); },
+             .every = 5s,
+             .on_failure = {log::Level::kDebug, "teams.upkeep_failed"}});
 }
 
 void Service::apply(const std::vector<metadata::Setting>& changes) {
@@ -200,19 +202,16 @@ net::Task<> Service::measure() {
   co_return co_await tidy_cached(repositories);
 }
 
+/// Fails until the next measurement if the last one has failed.
 net::Task<> Service::keep_up() {
   constexpr int kIdleFactor = 500;  // a large cluster is measured less often
-  for (MonotonicTime measure_at{};;) {
-    KR_CO_CHECK(co_await net::sleep_for(5s));
-    Result<> done = co_await tidy();
-    const MonotonicTime began = system_clock().monotonic();
-    if (done && began >= measure_at) {
-      done = co_await measure();
-      const MonotonicTime ended = system_clock().monotonic();
-      measure_at = ended + std::min<Duration>(kIdleFactor * (ended - began), 1min);
-    }
-    if (!done) log::debug("teams.upkeep_failed", "error=\"{}\"", done.error().detail);
+  KR_CO_CHECK(co_await tidy());
+  if (const MonotonicTime began = system_clock().monotonic(); began >= measure_at_) {
+    measured_ = co_await measure();
+    const MonotonicTime ended = system_clock().monotonic();
+    measure_at_ = ended + std::min<Duration>(kIdleFactor * (ended - began), 1min);
   }
+  co_return measured_;
 }
 
 }  // namespace kraken::teams

@@ -23,7 +23,7 @@ class Service {
   };
   /// Applies the rows in `store`.
   Service(Deps dependencies, const kv::View& store);
-  void start(net::Scope& scope);
+  void add_workers(net::WorkerScope& scope);
 
   std::shared_ptr<const AgentPolicy> agent_policy() const;
   std::vector<Block> blocks() const;
@@ -33,7 +33,7 @@ class Service {
   std::vector<std::string> notes() const;
   /// Reads, changes and writes a robot, until no other change comes between. kNotFound.
   net::Task<> change_robot(std::string name, metadata::Settings::Change<access::Robot> change) const;
-  /// Records the robots' uses, and removes what has expired. `start` repeats it.
+  /// Records the robots' uses, and removes what has expired. A worker repeats it.
   net::Task<> tidy();
 
   const Deps deps;
@@ -50,6 +50,8 @@ class Service {
   net::Task<> forget_permissions(std::string subject) const;
   net::Task<> tidy_cached(std::vector<Usage> repositories);
 
+  MonotonicTime measure_at_{};  // only `keep_up` uses this and the next
+  Result<> measured_;
   Quotas::Limits limits_;                // only `apply` uses it
   mutable std::mutex mutex_;             // guards the rest
   std::map<std::string, Block> blocks_;  // by row

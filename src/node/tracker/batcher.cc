@@ -4,6 +4,7 @@
 
 #include "src/base/log.h"
 #include "src/base/metrics.h"
+#include "src/node/metadata/pages.h"
 
 namespace kraken::tracker {
 
@@ -48,31 +49,21 @@ std::vector<metadata::ShardId> PeerFeed::take_restored() {
 }
 
 Batcher::Batcher(BatcherOptions options, PeerIndex& index, PeerFeed& feed, metadata::Client& metadata,
-                 net::Executor executor)
+                 net::Workers& workers, net::Executor executor)
     : options_(options),
       index_(index),
       feed_(feed),
       metadata_(metadata),
       in_flight_(index.groups(), false),
-      scope_(std::move(executor)) {
+      scope_(workers, std::move(executor)) {
   for (const char* result : {"committed", "failed"}) batches(result);  // served from the start
+  scope_.add({.name = "tracker.batcher", .step = [this] { return tick(); }, .every = options_.tick});
 }
 
-void Batcher::start() { scope_.spawn("tracker.batcher", run()); }
-
-void Batcher::stop() { scope_.stop_and_wait(); }
-
-net::Task<> Batcher::run() {
-  while (true) {
-    KR_CO_CHECK(co_await net::sleep_for(options_.tick));
-    tick();
-  }
-}
-
-void Batcher::tick() {
+net::Task<> Batcher::tick() {
   index_.sweep();
   for (const auto shard : feed_.take_restored()) scope_.spawn("tracker.reload", reload(shard));
-  if (!index_.has_pending()) return;
+  if (!index_.has_pending()) co_return Result<>{};
   // In turn, so that the shards behind a full house are not always the same ones.
   const std::size_t groups = index_.groups();
   for (std::size_t i = 0; i < groups && sending_ < options_.in_flight_max; ++i) {
@@ -85,6 +76,7 @@ void Batcher::tick() {
     scope_.spawn("tracker.batch", send(group, std::move(batch)));
   }
   next_group_ = (next_group_ + 1) % groups;
+  co_return Result<>{};
 }
 
 net::Task<> Batcher::send(std::size_t group, std::vector<PeerRecord> batch) {
@@ -107,9 +99,8 @@ net::Task<> Batcher::send(std::size_t group, std::vector<PeerRecord> batch) {
 }
 
 net::Task<> Batcher::reload(metadata::ShardId shard) {
-  metadata::state::ListPeers query;
-  while (true) {
-    const auto page = co_await metadata_.list_peers(shard, query, metadata::Read::kLocal);
+  for (metadata::Pages pages(metadata_, shard, metadata::state::ListPeers(), metadata::Read::kLocal); pages.has_next();) {
+    const auto page = co_await pages.next();
     if (!page) {
       feed_.restored_again(shard);  // the next tick tries again
       co_return Result<>{};
@@ -118,14 +109,12 @@ net::Task<> Batcher::reload(metadata::ShardId shard) {
       index_.committed(
           {peer.infohash, peer.peer_id, peer.row.ip, peer.row.port, peer.row.complete, peer.row.expires - page->now});
     }
-    if (!page->more || page->peers.empty()) co_return Result<>{};
-    query.after_infohash = page->peers.back().infohash;
-    query.after_peer = page->peers.back().peer_id;
   }
+  co_return Result<>{};
 }
 
 net::Task<> Batcher::tick_and_wait() {
-  tick();
+  KR_CO_CHECK(co_await tick());
   while (scope_.size() > 0) KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(1)));
   co_return Result<>{};
 }

@@ -2,7 +2,7 @@
 // Peers to the log and back (consensus §4.2). Every tick each shard with news gets one batch; a batch that fails is
 // forgotten, and the next announce of its peers queues them again. What the log applied, and what a restored shard
 // holds, goes into the index. Nobody waits for any of it.
-// Threads: the loop of `scope`'s executor; the observer's methods on the apply thread. The references outlive stop().
+// Threads: the loop of `scope`'s executor; the observer's methods on the apply thread. The references outlive the Workers' stop.
 
 #include <atomic>
 #include <memory>
@@ -12,7 +12,7 @@
 
 #include "src/node/metadata/client.h"
 #include "src/node/metadata/state/machine.h"
-#include "src/net/scope.h"
+#include "src/net/workers.h"
 #include "src/node/tracker/peer_index.h"
 
 namespace kraken::tracker {
@@ -45,18 +45,15 @@ class PeerFeed final : public metadata::state::Observer {
 
 class Batcher {
  public:
-  Batcher(BatcherOptions options, PeerIndex& index, PeerFeed& feed, metadata::Client& metadata, net::Executor executor);
-  void start();
-  /// Not on a loop.
-  void stop();
+  Batcher(BatcherOptions options, PeerIndex& index, PeerFeed& feed, metadata::Client& metadata, net::Workers& workers,
+          net::Executor executor);
   /// One tick, and the end of all that it began; for tests.
   net::Task<> tick_and_wait();
 
  private:
-  net::Task<> run();
   net::Task<> send(std::size_t group, std::vector<PeerRecord> batch);
   net::Task<> reload(metadata::ShardId shard);
-  void tick();
+  net::Task<> tick();
 
   const BatcherOptions options_;
   PeerIndex& index_;
@@ -65,7 +62,7 @@ class Batcher {
   std::vector<bool> in_flight_;
   std::size_t sending_ = 0;
   std::size_t next_group_ = 0;
-  net::Scope scope_;
+  net::WorkerScope scope_;
 };
 
 }  // namespace kraken::tracker

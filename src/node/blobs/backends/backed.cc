@@ -248,21 +248,19 @@ std::vector<std::string> BackendCache::losses() const {
   return messages;
 }
 
-net::Task<void> BackendCache::watch_losses() {
+net::Task<void> BackendCache::check_losses() {
   const auto snapshot = [this] {
     const std::scoped_lock lock(mutex_);
     return losses_;
   };
-  for (;;) {
-    KR_CO_CHECK(co_await net::sleep_for(std::chrono::seconds(5)));
-    for (const auto& [digest, backend] : snapshot()) {
-      const auto found = co_await metadata_.get_blob(digest);
-      const auto needs = co_await metadata_.get_needs(digest);
-      const std::scoped_lock lock(mutex_);
-      if (needs && awaits_collection(*needs)) losses_.erase(digest);
-      if (found && (!found->row || !metadata::is_lost(*found->row))) losses_.erase(digest);
-    }
+  for (const auto& [digest, backend] : snapshot()) {
+    const auto found = co_await metadata_.get_blob(digest);
+    const auto needs = co_await metadata_.get_needs(digest);
+    const std::scoped_lock lock(mutex_);
+    if (needs && awaits_collection(*needs)) losses_.erase(digest);
+    if (found && (!found->row || !metadata::is_lost(*found->row))) losses_.erase(digest);
   }
+  co_return Result<>();
 }
 
 net::Task<bool> BackendCache::is_only_elsewhere(Digest digest) {

@@ -3,9 +3,10 @@
 //
 // An imported tag follows its backend, and is still served during an outage. Each node checks a writable backend at
 // most once a minute, and an upstream at each read (upstream_tags.h) unless `upstream_ttl` is set.
-// Threads: any loop. Lifetime: stop() before the references go.
+// Threads: any loop. Lifetime: the Workers stop before the references go.
 
 #include "src/base/ttl_cache.h"
+#include "src/net/workers.h"
 #include "src/node/blobs/backends/backend_cache.h"
 #include "src/node/blobs/backends/upstream_lists.h"
 #include "src/node/blobs/backends/upstream_tags.h"
@@ -20,7 +21,8 @@ namespace kraken::blobs {
 class BackendImporter final : public metadata::Importer {
  public:
   BackendImporter(const backend::Backends& backends, metadata::Client& metadata, Service& blobs, UpstreamLists& lists,
-                  const backend::HubCatalog& hub, metadata::ManifestReader read, net::Loop& loop, Duration upstream_ttl)
+                  const backend::HubCatalog& hub, metadata::ManifestReader read, net::Workers& workers, net::Loop& loop,
+                  Duration upstream_ttl)
       : backends_(backends),
         metadata_(metadata),
         blobs_(blobs),
@@ -28,8 +30,7 @@ class BackendImporter final : public metadata::Importer {
         hub_(hub),
         read_(std::move(read)),
         upstream_ttl_(upstream_ttl),
-        scope_(loop.executor()) {}
-  void stop() { scope_.stop_and_wait(); }
+        scope_(workers, loop.executor(), net::StopStage::kLast) {}
 
   net::Task<metadata::TagFound> tag(Repository repository, TagName tag, metadata::TagFound known,
                                     metadata::Intent intent) override;
@@ -122,7 +123,7 @@ class BackendImporter final : public metadata::Importer {
   TtlCache<bool> warned_{1000};                       // by repository:tag
   UpstreamTags upstream_tags_{scope_};
   Runs runs_;
-  net::Scope scope_;  // last
+  net::WorkerScope scope_;  // last
 };
 
 }  // namespace kraken::blobs

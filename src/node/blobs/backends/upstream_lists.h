@@ -1,6 +1,6 @@
 #pragma once
 // The last complete lists of tags and referrers that upstreams have given. A list is complete, stale, or an error; a
-// part is never returned. Threads: any loop. Lifetime: stop() before the backends go.
+// part is never returned. Threads: any loop. Lifetime: the Workers stop before the backends go.
 
 #include <functional>
 #include <memory>
@@ -10,6 +10,7 @@
 
 #include "src/base/ttl_cache.h"
 #include "src/net/loop.h"
+#include "src/net/workers.h"
 #include "src/node/blobs/runs.h"
 
 namespace kraken::backend {
@@ -27,8 +28,8 @@ struct UpstreamList {
 class UpstreamLists {
  public:
   /// A list is reused for `ttl`, and at least a second for each of its pages.
-  UpstreamLists(net::Executor executor, Duration ttl) : ttl_(ttl), scope_(std::move(executor)) {}
-  void stop() { scope_.stop_and_wait(); }
+  UpstreamLists(net::Workers& workers, net::Executor executor, Duration ttl)
+      : ttl_(ttl), scope_(workers, std::move(executor), net::StopStage::kLast) {}
 
   /// kUnavailable: unknown. A listing that takes long goes on, so that a later call gets it.
   net::Task<UpstreamList> get(const backend::Place& place, std::string prefix);
@@ -48,7 +49,7 @@ class UpstreamLists {
   TtlCache<Kept> short_{10'000};
   TtlCache<Kept> long_{256};
   Runs runs_;
-  net::Scope scope_;  // last
+  net::WorkerScope scope_;  // last
 };
 
 }  // namespace kraken::blobs

@@ -365,28 +365,25 @@ net::Task<void> Uploads::cancel_upload(UploadId id) {
 }
 
 net::Task<void> Uploads::sweep() {
-  auto self = retain(this);
-  for (;;) {
-    KR_CO_CHECK(co_await net::sleep_for(std::chrono::seconds(30)));
-    resources_.large_buffers->trim();
-    const MonotonicTime limit = system_clock().monotonic() - options_.upload_ttl;
-    std::vector<std::shared_ptr<Session>> idle;
-    {
-      const std::scoped_lock lock(mutex_);
-      for (const auto& [id, session] : sessions_) {
-        if (!session->busy && session->touched < limit) idle.push_back(session);
-      }
-      for (auto& [user, begun] : begun_)
-        std::erase_if(begun, [this](const UploadId& id) { return !sessions_.contains(id); });
-      std::erase_if(begun_, [](const auto& entry) { return entry.second.empty(); });
+  resources_.large_buffers->trim();
+  const MonotonicTime limit = system_clock().monotonic() - options_.upload_ttl;
+  std::vector<std::shared_ptr<Session>> idle;
+  {
+    const std::scoped_lock lock(mutex_);
+    for (const auto& [id, session] : sessions_) {
+      if (!session->busy && session->touched < limit) idle.push_back(session);
     }
-    replicas_.discard_older_than(limit);
-    for (const auto& session : idle) {
-      if (session->received > 0)
-        log::info("blobs.upload_expired", "upload={} bytes={}", session->id.str(), session->received.load());
-      forget(session);
-    }
+    for (auto& [user, begun] : begun_)
+      std::erase_if(begun, [this](const UploadId& id) { return !sessions_.contains(id); });
+    std::erase_if(begun_, [](const auto& entry) { return entry.second.empty(); });
   }
+  replicas_.discard_older_than(limit);
+  for (const auto& session : idle) {
+    if (session->received > 0)
+      log::info("blobs.upload_expired", "upload={} bytes={}", session->id.str(), session->received.load());
+    forget(session);
+  }
+  co_return Result<>();
 }
 
 std::shared_ptr<Session> Uploads::find(const UploadId& id) const {

@@ -1,8 +1,9 @@
 #pragma once
 // A node's side of the `huggingface` upstream: resolves revisions, chooses the node that imports a commit, and finds
-// the file that a blob is. Threads: any loop. Lifetime: stop() before the references go.
+// the file that a blob is. Threads: any loop. Lifetime: the Workers stop before the references go.
 
 #include "src/core/ring/current.h"
+#include "src/net/workers.h"
 #include "src/node/blobs/runs.h"
 #include "src/node/catalog/import/builder.h"
 #include "src/node/catalog/import/upstream_reads.h"
@@ -31,8 +32,8 @@ class Importer final : public Imports, public backend::HubCatalog {
     std::function<std::vector<ring::Address>(const Digest& key)> nodes_before;
   };
 
-  Importer(Deps deps, net::Executor executor) : deps_(std::move(deps)), scope_(std::move(executor)) {}
-  void stop() { scope_.stop_and_wait(); }
+  Importer(Deps deps, net::Workers& workers, net::Executor executor)
+      : deps_(std::move(deps)), scope_(workers, std::move(executor), net::StopStage::kLast) {}
 
   net::Task<Import> poll(ImportRequest request) override;
   net::Task<std::string> hub_description(QualifiedTag name) override;
@@ -96,7 +97,7 @@ class Importer final : public Imports, public backend::HubCatalog {
   UpstreamReads descriptions_{256, std::chrono::minutes(5), std::chrono::days(30)};
   UpstreamReads excerpts_{64, std::chrono::seconds(10), std::chrono::seconds(10)};
   blobs::Runs runs_;
-  net::Scope scope_;  // last
+  net::WorkerScope scope_;  // last
 };
 
 }  // namespace kraken::hub
