@@ -4,7 +4,7 @@
 #include "src/base/log.h"
 #include "src/node/access/founding/administrator.h"
 #include "src/node/health/problems.h"
-#include "src/node/placement.h"
+#include "src/node/node.h"
 
 namespace kraken::node {
 

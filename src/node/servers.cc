@@ -3,10 +3,7 @@
 #include <thread>
 
 #include "config/shared_secret.h"
-#include "src/base/metric_values.h"
-#include "src/node/blobs/receiving/uploads.h"
 #include "src/node/health/monitor.h"
-#include "src/node/servers/admin/cluster/repair.h"
 #include "src/registry/oci/answers.h"
 
 namespace kraken::node {
@@ -55,7 +52,7 @@ Result<> Servers::open() {
   pause_relay_ = std::make_unique<PauseRelay>(external_.backends ? external_.backends->pauses() : backend::Pauses(),
                                               *runtime_.client, membership_.ring(), runtime_.label,
                                               metadata_.ways(config_.origin.port), runtime_.loops->at(0).executor());
-  status_ = status_deps();
+  status_ = health_.status_deps(swarm_, agents_, outcomes_);
   teams_ = std::make_unique<teams::Context>(*metadata_.teams, status_, *storage_.blobs, storage_.manifest_reader());
   metadata_.teams->quotas.uploads_elsewhere = std::bind_front(teams::uploads_elsewhere, std::cref(status_),
                                                               std::bind_front(&Liveness::up, metadata_.liveness.get()));
@@ -65,77 +62,6 @@ Result<> Servers::open() {
   make_servers();
   proxy_server_->count_into(outcomes_);
   return {};
-}
-
-admin::StatusDeps Servers::status_deps() {
-  admin::StatusDeps status;
-  status.groups = metadata_.groups.get();
-  status.gate = runtime_.gate.get();
-  status.finish_ends_plaintext = swarm_.encrypts_after_rollout();
-  status.followed = &metadata_.settings;
-  status.client = runtime_.client.get();
-  status.self = runtime_.label;
-  status.members = [this] { return membership_.status_members(); };
-  status.may_be_gone = [this](const std::string& label) {
-    return membership_.forget_left(label, *metadata_.groups->ring());
-  };
-  status.addresses = metadata_.ways(config_.admin.port);
-  status.condition = [this] { return health_.condition(); };
-  status.max_replica = config_.hashring.max_replica;
-  status.zone = config_.node.zone;
-  status.hash = config_.hashring.hash;
-  status.incarnation = metadata_.incarnation;
-  status.blob_store = storage_.files->id().str();
-  status.roles = {
-      {"proxy", config_.proxy.port},     {"origin", config_.origin.port},           {"peer", config_.origin.peer_port},
-      {"tracker", config_.tracker.port}, {"build_index", config_.build_index.port}, {"raft", config_.raft.port},
-      {"admin", config_.admin.port}};
-  status.swarm = [this] { return admin::SwarmSeen{metadata_.peer_index->agents(), metadata_.peer_index->torrents()}; };
-  status.agents = [this] {
-    std::vector<admin::AgentSeen> seen;
-    for (tracker::Agents::Agent& agent : swarm_.agents.list())
-      seen.push_back({std::move(agent.name), std::move(agent.address), std::move(agent.problem), agent.heard,
-                      agent.port, std::move(agent.health), std::move(agent.identity)});
-    return seen;
-  };
-  status.traffic = [this] { return outcomes_.recent(); };
-  status.last_hour = [this] {
-    const std::scoped_lock lock(last_hour_mutex_);
-    return last_hour_.sample(
-        {.upstream_bytes = static_cast<std::uint64_t>(metrics::sum_of("kraken_blobs_refreshed_bytes_total"))},
-        system_clock().monotonic());
-  };
-  status.uploads = [this] { return storage_.blobs->uploads.active(); };
-  status.pull_secrets = [this] { return metadata_.teams->pull_secrets.counts(); };
-  status.repair = [this] { return admin::repair_status(*jobs_.repair, *jobs_.scrubber, *jobs_.hash_scrubber); };
-  status.backup = [this] { return jobs_.backup->status(); };
-  status.started = runtime_.started;
-  status.monitor = std::make_shared<admin::Monitor>();
-  status.metadata = metadata_.client.get();
-  status.pool = runtime_.pool.get();
-  status.is_listening = [this] { return health_.is_listening(); };
-  status.settings = [this] { return health_.settings(); };
-  status.weights = [this] {
-    std::map<std::string, double> weights;
-    for (const config::Member& member : membership_.hashstate()) weights[member.label] = member.weight;
-    return weights;
-  };
-  status.hashstate_grace = config_.raft.adopt_after;
-  if (external_.backends)
-    for (const auto& place : external_.backends->places()) status.backends[place->name] |= place->is_written;
-  status.backend_of = [this](const metadata::state::TaskRow& task) {
-    return jobs_.write_back ? jobs_.write_back->backend_of(task) : "";
-  };
-  status.metadata_path = config_.metadata.path;
-  status.blob_bytes = [this](std::uint16_t first, std::uint16_t last) -> Result<std::uint64_t> {
-    std::uint64_t total = 0;
-    KR_CHECK(storage_.files->list(first, last, [&total](const Digest&, std::uint64_t bytes) {
-      total += bytes;
-      return true;
-    }));
-    return total;
-  };
-  return status;
 }
 
 Result<> Servers::start_admin() {
@@ -153,7 +79,7 @@ Result<> Servers::start() {
   KR_CHECK(build_index_server_->listen(host, config_.build_index.port));
   KR_CHECK(proxy_server_->listen(host, config_.proxy.port));
   if (config_.proxy.balanced_port != 0) KR_CHECK(proxy_server_->listen(host, config_.proxy.balanced_port));
-  admin::start_monitor(*runtime_.watching, status_);
+  admin::add_monitor(*runtime_.watching, status_);
   runtime_.watching->spawn("node.joining", joining_->watch());
   runtime_.watching->spawn("node.agent_names", joining_->reserve_names());
   runtime_.watching->spawn("node.metadata_directory", health_.watch_metadata());

@@ -8,7 +8,6 @@
 #include "http/client_outcomes.h"
 #include "http/own_names.h"
 #include "http/server.h"
-#include "src/base/last_hour.h"
 #include "src/node/access/founding/exchange.h"
 #include "src/node/access/joining.h"
 #include "src/node/health.h"
@@ -51,7 +50,6 @@ class Servers {
  private:
   void make_servers();
   void list_names(const config::NodeConfig& config);
-  admin::StatusDeps status_deps();
   void add_admin_routes(http::Router& router);
   void add_role_routes(http::Router& router);
   http::Rules rules(http::Ports ports);
@@ -68,8 +66,6 @@ class Servers {
   Health& health_;
   const config::NodeConfig& config_ = runtime_.config;
   http::OwnNames names_{*runtime_.certificates, {config_.node.host}};
-  std::mutex last_hour_mutex_;
-  LastHour last_hour_;
   const http::Limits http_limits_ = http::limits_of(config_.http);  // one body budget for all ports
   mutable std::mutex install_mutex_;
   config::NodeConfig::Install install_ = config_.install;

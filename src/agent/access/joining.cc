@@ -35,7 +35,7 @@ constexpr Duration kPauseMin = 1s;
 constexpr Duration kPauseMax = 30s;
 constexpr Duration kLookEvery = 1min;
 constexpr Duration kCompareEvery = 5min;  // with the cluster's CAs
-constexpr Duration kRenewalPauseMax = 1h;
+constexpr Duration kRenewalPauseMax = 15min;
 constexpr std::string_view kAgentsAuthority = "/agents-ca";
 
 /// Whether the same may succeed later, or at another node.
@@ -268,44 +268,48 @@ net::Task<void> Joining::renew() {
   co_return fail(joined.error().code, "{} (renewal failed too: {})", joined.error().detail, renewed.error().detail);
 }
 
-net::Task<void> Joining::keep(std::function<void()> taken) {
-  Rng rng(random_seed());
-  const double share = 0.6 + rng.unit() / 15;  // up to two thirds: not all that joined together at the same moment
-  const auto tell = [&taken]() -> Result<> {
-    taken();
-    return {};
-  };
+struct Joining::Renewal {
+  std::function<net::Task<>()> announce_certificate;
+  /// The part of its life after which a certificate is renewed. Agents that enrolled together do not renew together.
+  double share = 0.6 + Rng(random_seed()).unit() / 15;
   Duration pause = kPauseMin;
   Duration after_failure = kPauseMin;
-  MonotonicTime next_comparison = system_clock().monotonic();
-  for (;;) {
-    KR_CO_CHECK(co_await net::sleep_for(pause));
-    pause = kLookEvery;
-    KR_CO_TRY(const bool is_new, co_await enroll_as_itself());
-    if (is_new) KR_CO_CHECK(co_await pool_.run(tell));
-    KR_CO_TRY(const Held held, co_await this->held());
-    const WallTime now = system_clock().wall();
-    if (!held.is_joined) continue;
-    if (std::chrono::duration<double>(now - held.from) < (held.until - held.from) * share) {
-      if (system_clock().monotonic() < next_comparison) continue;
-      next_comparison = system_clock().monotonic() + kCompareEvery;
-      const auto outdated = co_await is_outdated();
-      if (!outdated && outdated.error().code == Code::kCancelled) co_return std::unexpected(outdated.error());
-      if (!outdated.value_or(false)) continue;
-    }
-    const auto renewed = co_await renew();
-    if (renewed) {
-      log::info("agent.certificate_renewed", "label={}", options_.label);
-      after_failure = kPauseMin;
-      KR_CO_CHECK(co_await pool_.run(tell));
-      continue;
-    }
-    if (renewed.error().code == Code::kCancelled) co_return renewed;
-    log::warn("agent.certificate_not_renewed", "again_in_s={} error=\"{}\"", after_failure / 1s,
-              renewed.error().detail);
-    pause = std::exchange(after_failure,
-                          Backoff{kPauseMin, held.lives(now) ? kRenewalPauseMax : kPauseMax}.next(after_failure));
+  MonotonicTime next_comparison{};
+};
+
+net::Worker Joining::renewal(std::function<void()> taken) {
+  const auto state = std::make_shared<Renewal>();
+  state->announce_certificate = net::blocking_step(pool_, std::move(taken));
+  return {.name = "agent.certificate",
+          .step = [this, state] { return renew_if_due(*state); },
+          .pause = [state] { return state->pause; }};
+}
+
+net::Task<void> Joining::renew_if_due(Renewal& state) {
+  state.pause = kLookEvery;
+  KR_CO_TRY(const bool is_new, co_await enroll_as_itself());
+  if (is_new) KR_CO_CHECK(co_await state.announce_certificate());
+  KR_CO_TRY(const Held held, co_await this->held());
+  const WallTime now = system_clock().wall();
+  if (!held.is_joined) co_return Result<>();
+  if (std::chrono::duration<double>(now - held.from) < (held.until - held.from) * state.share) {
+    if (system_clock().monotonic() < state.next_comparison) co_return Result<>();
+    state.next_comparison = system_clock().monotonic() + kCompareEvery;
+    const auto outdated = co_await is_outdated();
+    if (!outdated.value_or(false)) co_return Result<>();
   }
+  const auto renewed = co_await renew();
+  if (renewed) {
+    log::info("agent.certificate_renewed", "label={}", options_.label);
+    state.after_failure = kPauseMin;
+    co_return co_await state.announce_certificate();
+  }
+  if (renewed.error().code == Code::kCancelled) co_return renewed;
+  log::warn("agent.certificate_not_renewed", "again_in_s={} error=\"{}\"", state.after_failure / 1s,
+            renewed.error().detail);
+  const Backoff backoff{kPauseMin, held.lives(now) ? kRenewalPauseMax : kPauseMax};
+  state.pause = std::exchange(state.after_failure, backoff.next(state.after_failure));
+  co_return renewed;
 }
 
 std::vector<net::HostPort> nodes_to_join(const config::AgentConfig& config, const std::string& named) {

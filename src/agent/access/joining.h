@@ -13,6 +13,7 @@
 #include "src/net/dial.h"
 #include "src/net/task.h"
 #include "src/net/tls.h"
+#include "src/net/workers.h"
 
 namespace kraken::net {
 class FilePool;
@@ -36,14 +37,15 @@ class Joining {
   /// Until there is a certificate in the folder that has not ended. Nodes that do not answer are asked again, for ten
   /// minutes. kDenied, kInvalidArgument, kUnsupported: in vain, with the sentence for the user.
   net::Task<void> join();
-  /// Has the certificate made anew at two thirds of its life or when the cluster's CAs change,
-  /// until it is cancelled; `taken` hears of each new one, on a thread that may block. What was made by hand
-  /// is left alone.
-  net::Task<void> keep(std::function<void()> taken);
+  /// The worker that renews the certificate at two thirds of its life, or when the cluster's CAs change. `taken` hears
+  /// of each new one, on a thread that may block. A certificate that was issued by hand is left alone.
+  net::Worker renewal(std::function<void()> taken);
 
  private:
   struct Held;
+  struct Renewal;
   net::Task<Held> held();
+  net::Task<void> renew_if_due(Renewal& state);
   /// By the one way or the other, at the first node that does it.
   net::Task<void> ask_all(bool renews);
   net::Task<void> renew();

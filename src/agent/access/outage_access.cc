@@ -52,15 +52,19 @@ net::Task<void> OutageAccess::renew(PeerInfo self) {
   co_return Result<>{};
 }
 
-net::Task<void> OutageAccess::run(std::function<PeerInfo()> self) {
-  for (;;) {
-    const auto seen = lacks_one_.version();
-    const auto renewed = co_await renew(self());
-    if (!renewed) log::debug("agent.no_outage_capability", "error={}", renewed.error().to_string());
-    const bool retries = !renewed && renewed.error().code == Code::kUnavailable;
-    const auto waited = co_await lacks_one_.wait(seen, retries ? kRetryAfter : kRenewEvery);
-    if (!waited && waited.error().code == Code::kCancelled) co_return waited;
-  }
+/// A cluster that refuses capabilities, or has none, is no failure of the worker.
+net::Task<void> OutageAccess::keep_fresh(PeerInfo self) {
+  const auto renewed = co_await renew(std::move(self));
+  if (!renewed) log::debug("agent.no_outage_capability", "error={}", renewed.error().to_string());
+  is_retrying_ = !renewed && renewed.error().code == Code::kUnavailable;
+  co_return is_retrying_ ? renewed : Result<>();
+}
+
+net::Worker OutageAccess::worker(std::function<PeerInfo()> self) {
+  return {.name = "agent.outage_access",
+          .step = [this, self = std::move(self)] { return keep_fresh(self()); },
+          .pause = [this] { return is_retrying_ ? kRetryAfter : kRenewEvery; },
+          .woken_by = &lacks_one_};
 }
 
 }  // namespace kraken::agent

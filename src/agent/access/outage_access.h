@@ -8,7 +8,7 @@
 #include <mutex>
 
 #include "src/agent/names/named_blobs.h"
-#include "src/net/event.h"
+#include "src/net/workers.h"
 
 namespace kraken::agent {
 
@@ -21,11 +21,12 @@ class OutageAccess {
   /// "" if there is none.
   std::string capability(const std::string& repository);
   net::Task<bool> honours(std::string repository, Digest digest);
-  /// Renews the capabilities until cancelled.
-  net::Task<void> run(std::function<PeerInfo()> self);
+  /// The worker that renews the capabilities.
+  net::Worker worker(std::function<PeerInfo()> self);
 
  private:
   net::Task<void> renew(PeerInfo self);
+  net::Task<void> keep_fresh(PeerInfo self);
 
   Cluster& cluster_;
   const NamedBlobs& names_;
@@ -33,6 +34,7 @@ class OutageAccess {
   std::deque<std::string> repositories_;             // newest first
   std::map<std::string, std::string> capabilities_;  // by repository; "" stands for all
   net::Event lacks_one_;
+  bool is_retrying_ = false;  // on the worker's loop
 };
 
 }  // namespace kraken::agent

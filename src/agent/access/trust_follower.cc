@@ -56,15 +56,17 @@ net::Task<void> TrustFollower::poll() {
   co_return Result<>();
 }
 
-net::Task<void> TrustFollower::run(const PeerAccess& peer_access) {
-  for (;;) {
-    if (peer_access.has_rights()) {
-      const auto polled = co_await poll();
-      if (!polled && polled.error().code == Code::kCancelled) co_return polled;
-      if (!polled) log::warn("agent.revocations_not_read", "error=\"{}\"", polled.error().detail);
-    }
-    KR_CO_CHECK(co_await net::sleep_for(peer_access.is_known() ? kTrustPollEvery : Duration(1s)));
-  }
+net::Task<void> TrustFollower::poll_if_needed(const PeerAccess& peer_access) {
+  if (peer_access.has_rights()) KR_CO_CHECK(co_await poll());
+  co_return Result<>();
+}
+
+net::Worker TrustFollower::worker(const PeerAccess& peer_access) {
+  return {.name = "agent.trust",
+          .step = [this, &peer_access] { return poll_if_needed(peer_access); },
+          .pause = [&peer_access] { return peer_access.is_known() ? kTrustPollEvery : Duration(1s); },
+          .first = net::Worker::kAtOnce,
+          .on_failure = {log::Level::kWarn, "agent.revocations_not_read"}};
 }
 
 }  // namespace kraken::agent

@@ -10,6 +10,7 @@
 #include "src/base/rng.h"
 #include "src/net/file_pool.h"
 #include "src/net/trust.h"
+#include "src/net/workers.h"
 #include "src/registry/auth/trust_list.h"
 
 namespace kraken::agent {
@@ -19,14 +20,15 @@ class TrustFollower {
   /// Applies the copy in `file`. References outlive it. Blocks.
   TrustFollower(net::Trust& trust, Cluster& cluster, net::FilePool& pool, std::filesystem::path file);
 
-  /// Polls the nodes while the cluster has access control, until cancelled.
-  net::Task<void> run(const PeerAccess& peer_access);
+  /// The worker that polls the nodes while the cluster has access control.
+  net::Worker worker(const PeerAccess& peer_access);
 
  private:
   void apply(access::TrustUpdate update);
   /// Applies a node's response, and saves the result. Returns whether more changes follow. Blocks.
   Result<bool> take(const std::string& response, bool is_whole);
   net::Task<void> poll();
+  net::Task<void> poll_if_needed(const PeerAccess& peer_access);
 
   net::Trust& trust_;
   Cluster& cluster_;

@@ -43,10 +43,14 @@ void Seeding::set_fleet_size(std::size_t agents) {
   fleet_size_ = std::clamp<std::size_t>(agents, fleet_size_, kRefreshEvery / kRefreshSpreadPerAgent);
 }
 
-void Seeding::refresh_soon() {
-  const std::scoped_lock lock(mutex_);
+void Seeding::schedule_refresh() {
   const Duration spread = std::max(kRefreshSpreadMin, kRefreshSpreadPerAgent * static_cast<Duration::rep>(fleet_size_));
   refresh_at_ = std::min(refresh_at_, random_time(1s, spread));
+}
+
+void Seeding::refresh_soon() {
+  const std::scoped_lock lock(mutex_);
+  schedule_refresh();
   changed_.notify();
 }
 
@@ -60,35 +64,43 @@ net::Task<std::vector<Cluster::Seed>> Seeding::cached_seeds() {
   co_return seeds;
 }
 
-net::Task<void> Seeding::run(std::function<PeerInfo()> self) {
-  for (;;) {
-    const auto seen = changed_.version();
-    std::unique_lock lock(mutex_);
-    const Duration wait = std::min(report_at_, refresh_at_) - system_clock().monotonic();
-    if (wait > Duration::zero()) {
-      lock.unlock();
-      const auto waited = co_await changed_.wait(seen, std::min(wait, kRefreshEvery));
-      if (!waited && waited.error().code == Code::kCancelled) co_return waited;
-      continue;
-    }
-    const bool is_refresh = refresh_at_ < report_at_;
-    std::vector<Cluster::Seed> seeds;
-    downloading_.clear();
-    if (is_refresh) {
-      refresh_at_ = random_time(kRefreshEvery * 3 / 4, kRefreshEvery * 5 / 4);
-    } else {
-      seeds.swap(completed_);
-      report_at_ = report_by_ = MonotonicTime::max();
-    }
-    lock.unlock();
-    if (is_refresh) {
-      KR_CO_TRY(seeds, co_await cached_seeds());
-      if (!seeds.empty()) log::info("agent.announcing_again", "blobs={}", seeds.size());
-    }
-    if (self().ip.empty()) continue;  // getting an address causes a refresh
-    const auto announced = co_await cluster_.announce_seeds(self(), std::move(seeds), is_refresh);
-    if (!announced) refresh_soon();
+net::Worker Seeding::worker(std::function<PeerInfo()> self) {
+  return {.name = "agent.announce",
+          .step = [this, self = std::move(self)] { return announce_if_due(self); },
+          .pause = [this] { return time_until_due(); },
+          .woken_by = &changed_};
+}
+
+Duration Seeding::time_until_due() {
+  const std::scoped_lock lock(mutex_);
+  const Duration left = std::min(report_at_, refresh_at_) - system_clock().monotonic();
+  return left > 0s ? std::min(left, kRefreshEvery) : kNextLayerWithin;
+}
+
+net::Task<void> Seeding::announce_if_due(std::function<PeerInfo()> self) {
+  std::unique_lock lock(mutex_);
+  if (std::min(report_at_, refresh_at_) > system_clock().monotonic()) co_return Result<>();
+  const bool is_refresh = refresh_at_ < report_at_;
+  std::vector<Cluster::Seed> seeds;
+  downloading_.clear();
+  if (is_refresh) {
+    refresh_at_ = random_time(kRefreshEvery * 3 / 4, kRefreshEvery * 5 / 4);
+  } else {
+    seeds.swap(completed_);
+    report_at_ = report_by_ = MonotonicTime::max();
   }
+  lock.unlock();
+  if (is_refresh) {
+    KR_CO_TRY(seeds, co_await cached_seeds());
+    if (!seeds.empty()) log::info("agent.announcing_again", "blobs={}", seeds.size());
+  }
+  if (self().ip.empty()) co_return Result<>();  // Getting an address causes a refresh.
+  const auto announced = co_await cluster_.announce_seeds(self(), std::move(seeds), is_refresh);
+  if (!announced) {
+    const std::scoped_lock relock(mutex_);
+    schedule_refresh();
+  }
+  co_return announced;
 }
 
 }  // namespace kraken::agent

@@ -9,7 +9,7 @@
 
 #include "src/agent/cache/storage.h"
 #include "src/agent/cluster/cluster.h"
-#include "src/net/event.h"
+#include "src/net/workers.h"
 
 namespace kraken::agent {
 
@@ -27,12 +27,15 @@ class Seeding {
   /// Agents per node. The highest value counts, because a restarted node has heard of few.
   void set_fleet_size(std::size_t agents);
 
-  /// Runs until cancelled. `self` is called on that loop.
-  net::Task<void> run(std::function<PeerInfo()> self);
+  /// The worker that reports. `self` is called on its loop.
+  net::Worker worker(std::function<PeerInfo()> self);
 
  private:
   net::Task<std::vector<Cluster::Seed>> cached_seeds();
-  /// REQUIRES: mutex_ is held.
+  Duration time_until_due();
+  net::Task<void> announce_if_due(std::function<PeerInfo()> self);
+  /// REQUIRES for these two: mutex_ is held.
+  void schedule_refresh();
   MonotonicTime random_time(Duration from, Duration to);
 
   Cluster& cluster_;

@@ -301,31 +301,34 @@ std::string Service::status() const {
   return json_text(out);
 }
 
-std::vector<Problem> Service::problems() const {
+RaisedProblems Service::find_problems() const {
   const State state = state_.get();
-  std::vector<Problem> found;
+  RaisedProblems found;
+  const auto add = [&found](ProblemCode code, std::string text, std::string next, std::uint64_t since_unix = 0) {
+    found.push_back({code, std::move(text), ProblemSubject::cluster(), std::move(next)});
+    if (since_unix != 0) found.back().since = WallTime(std::chrono::seconds(since_unix));
+  };
   if (const auto& failure = state.failure; failure && !cluster_.config.backup.to.name().empty()) {
-    found.push_back({"backup", fmt::format("`backup {}` failed: {}", failure->operation, failure->text),
-                     failure->operation == "prune" ? "kraken backup prune" : "kraken backup create", failure->at});
+    add(ProblemCode::kBackup, fmt::format("`backup {}` failed: {}", failure->operation, failure->text),
+        failure->operation == "prune" ? "kraken backup prune" : "kraken backup create", failure->at);
   } else if (const auto& vanished = state.vanished; vanished && !cluster_.config.backup.to.name().empty()) {
-    found.push_back({"backup", vanished->text(cluster_.config.backup.to.name()), "kraken backup create", vanished->at});
+    add(ProblemCode::kBackup, vanished->text(cluster_.config.backup.to.name()), "kraken backup create", vanished->at);
   } else if (const std::uint64_t due = due_at(state);
              due != 0 && unix_now() > due + kOverdueSeconds && (!state.lease || state.lease->operation != "create")) {
-    found.push_back({"backup", "the scheduled backup is overdue", "kraken backup create", due});
+    add(ProblemCode::kBackup, "the scheduled backup is overdue", "kraken backup create", due);
   }
   if (const auto& restoring = state.restoring)
-    found.push_back({"restore_paused",
-                     fmt::format("garbage collection, retention, write-back, replication and webhooks are paused; the "
-                                 "restore of {} is {}{}",
-                                 restoring->id, restoring->complete ? "complete" : "unfinished",
-                                 restoring->is_rehearsal ? ", and is a rehearsal until `resume --take-over`" : ""),
-                     restoring->complete ? "kraken backup resume" : "kraken backup restore " + restoring->id,
-                     restoring->since});
+    add(ProblemCode::kRestorePaused,
+        fmt::format("garbage collection, retention, write-back, replication and webhooks are paused; the "
+                    "restore of {} is {}{}",
+                    restoring->id, restoring->complete ? "complete" : "unfinished",
+                    restoring->is_rehearsal ? ", and is a rehearsal until `resume --take-over`" : ""),
+        restoring->complete ? "kraken backup resume" : "kraken backup restore " + restoring->id, restoring->since);
   if (cluster_.metadata.references_lost())
-    found.push_back({"gc_suspended",
-                     "garbage collection and retention are suspended, because the recovery from quorum loss may have "
-                     "lost references",
-                     "kraken repair images"});
+    add(ProblemCode::kGcSuspended,
+        "garbage collection and retention are suspended, because the recovery from quorum loss may have "
+        "lost references",
+        "kraken repair images");
   return found;
 }
 

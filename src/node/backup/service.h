@@ -6,6 +6,7 @@
 #include <set>
 
 #include "src/api/messages/backup_request.h"
+#include "src/base/problems.h"
 #include "src/net/event.h"
 #include "src/net/file_pool.h"
 #include "src/net/scope.h"
@@ -21,12 +22,6 @@ class Router;
 namespace kraken::backup {
 
 class Job;
-
-/// For `kraken status`.
-struct Problem {
-  std::string code, text, next;
-  std::uint64_t since = 0;  // Unix seconds; 0: unknown
-};
 
 class Service {
  public:
@@ -46,9 +41,8 @@ class Service {
   /// Notes a backend that is empty before its first write, because it has no images that a backup could miss.
   net::Task<> before_write_back(std::string backend);
 
-  // Neither touches the location.
-  std::string status() const;  // JSON
-  std::vector<Problem> problems() const;
+  /// A JSON object. It does not touch the location.
+  std::string status() const;
 
  private:
   struct Supervisor;
@@ -59,11 +53,13 @@ class Service {
   /// In Unix seconds; 0 without a schedule.
   std::uint64_t due_at(const State& state) const;
   void publish_metrics() const;
+  RaisedProblems find_problems() const;
 
   const Cluster cluster_;
   LocalState& state_;
   metadata::SettingsFollower& settings_;
   net::FilePool pool_{4, 1024, "backup"};
+  ProblemCheck problems_{[this] { return find_problems(); }};
   std::atomic<bool> is_stopping_{false};
   net::Event changed_;  // the node is stopping, or an operation has ended
   std::mutex mutex_;

@@ -5,10 +5,10 @@
 #include <set>
 
 #include "src/base/log.h"
+#include "src/base/problems.h"
 #include "src/net/event.h"
 #include "src/net/scope.h"
 #include "src/node/replication/endpoint_client.h"
-#include "src/node/upkeep/failure_board.h"
 
 namespace kraken::remotes {
 namespace {
@@ -58,7 +58,7 @@ struct Notifier::Impl {
   metadata::Client& metadata;
   net::Loop& loop;
   net::Event event;
-  tasks::FailureBoard board;
+  ProblemReporter problems{ProblemCode::kContent, ProblemSubject::shared("webhooks")};
   std::vector<std::unique_ptr<Lane>> lanes;
   std::set<ShardId> led;
   net::Scope scope;  // last
@@ -78,13 +78,13 @@ net::Task<void> Notifier::Impl::run(Lane& lane) {
       const auto& endpoint = lane.client.endpoint().settings;
       const std::string key = fmt::format("{}/{}", endpoint.name, shard.value());
       if (done) {
-        board.resolve(key);
+        problems.resolve(key);
         continue;
       }
       if (done.error().code == Code::kCancelled) co_return done;
       rest = lane.client.failed(done.error());
-      board.report(key, fmt::format("events for webhook {} are delayed: {}", endpoint.name, done.error().detail),
-                   *rest + std::chrono::minutes(1));
+      problems.raise(key, fmt::format("events for webhook {} are delayed: {}", endpoint.name, done.error().detail),
+                     *rest + std::chrono::minutes(1));
       lane.due.insert(shard);
     }
     if (rest) {
@@ -208,7 +208,5 @@ void Notifier::wake(ShardId shard) {
     impl->event.notify();
   });
 }
-
-std::vector<std::string> Notifier::failures() const { return impl_->board.messages(); }
 
 }  // namespace kraken::remotes

@@ -35,8 +35,6 @@ class Notifier {
   void leadership(metadata::ShardId shard, bool leads);
   /// The shard may have something to tell.
   void wake(metadata::ShardId shard);
-  /// The endpoints that keep failing, each with its reason.
-  std::vector<std::string> failures() const;
 
  private:
   struct Impl;

@@ -10,6 +10,7 @@
 #include "src/base/backoff.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
+#include "src/base/problems.h"
 #include "src/node/blobs/service.h"
 #include "src/node/blobs/upkeep/collector.h"
 #include "src/node/blobs/upkeep/disk.h"
@@ -19,7 +20,6 @@
 #include "src/net/parallel.h"
 #include "src/net/scope.h"
 #include "src/node/upkeep/backlog.h"
-#include "src/node/upkeep/failure_board.h"
 
 namespace kraken::tasks {
 
@@ -42,7 +42,7 @@ metrics::Counter& ended(TaskKind kind, bool well) {
                           {{"kind", std::string(metadata::state::name(kind))}, {"result", well ? "done" : "again"}});
 }
 
-// On the failure board.
+// The keys of the problems that are raised.
 std::string task_key(ShardId shard, const std::string& id) { return fmt::format("{}/{}", shard.value(), id); }
 std::string page_key(ShardId shard, TaskKind kind) { return fmt::format("{} tasks of shard {}", metadata::state::name(kind), shard.value()); }
 
@@ -148,7 +148,7 @@ struct Executor::Impl : std::enable_shared_from_this<Impl> {
   blobs::Service& blobs;
   net::Loop& loop;
   net::Event event;
-  FailureBoard board;
+  ProblemReporter problems{ProblemCode::kContent, ProblemSubject::part_of_node("tasks")};
   std::size_t running_all_max = options.running_max;  // tasks at a time, of all kinds
   std::map<TaskKind, Kind> kinds;  // their numbers of running tasks on the loop alone
   // On the loop alone:
@@ -350,9 +350,9 @@ net::Task<void> Executor::Impl::run_task(ShardId shard, Task task) {
   const std::string key = task_key(shard, id.second);
   // A node reports its full disk itself.
   if (done || (options.on_failure && options.on_failure(shard, task.row)) || done.error().code == Code::kDiskFull) {
-    board.resolve(key);
+    problems.resolve(key);
   } else if (const auto waits = deferred.find(id); waits != deferred.end() && waits->second.failures >= kFailuresReported) {
-    board.report(key, fmt::format("task {} for {} keeps failing: {}", metadata::state::name(kind), subject, done.error().detail), 2 * options.backoff_max);
+    problems.raise(key, fmt::format("task {} for {} keeps failing: {}", metadata::state::name(kind), subject, done.error().detail), 2 * options.backoff_max);
   }
   if (const auto found = led.find(shard); found != led.end()) {
     const auto waits = deferred.find(id);
@@ -376,9 +376,9 @@ net::Task<void> Executor::Impl::run_page(RunPage run, ShardId shard, Backlog::Pa
   const std::string key = page_key(shard, kind);
   if (done) {
     page_failures.erase(key);
-    board.resolve(key);
+    problems.resolve(key);
   } else if (++page_failures[key] >= kFailuresReported) {
-    board.report(key, fmt::format("{} keep failing: {}", key, done.error().detail), options.backoff_max);
+    problems.raise(key, fmt::format("{} keep failing: {}", key, done.error().detail), options.backoff_max);
   }
   look_soon(shard);  // it finds out when those that moved are due
   co_return done;
@@ -476,10 +476,10 @@ void Executor::leadership(ShardId shard, bool leads) {
       impl->led.erase(shard);
       for (auto& [kind, backlog] : impl->backlogs) {
         backlog.drop(shard);
-        impl->board.resolve(page_key(shard, kind));
+        impl->problems.resolve(page_key(shard, kind));
       }
       for (const auto& [id, waits] : impl->deferred)
-        if (id.first == shard) impl->board.resolve(task_key(shard, id.second));
+        if (id.first == shard) impl->problems.resolve(task_key(shard, id.second));
       std::erase_if(impl->deferred, [&](const auto& entry) { return entry.first.first == shard; });
     }
     impl->event.notify();
@@ -489,7 +489,5 @@ void Executor::leadership(ShardId shard, bool leads) {
 void Executor::wake(ShardId shard) {
   impl_->loop.post([impl = impl_, shard] { impl->look_soon(shard); });
 }
-
-std::vector<std::string> Executor::failures() const { return impl_->board.messages(); }
 
 }  // namespace kraken::tasks

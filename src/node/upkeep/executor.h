@@ -37,7 +37,7 @@ struct Options {
   Duration backoff_min = std::chrono::seconds(1);     // after a failure, doubled with each
   Duration backoff_max = std::chrono::minutes(1);
   bool collects = true;  // else what nothing needs waits until it does
-  /// Told of each failed run. Returns true if the cause is reported elsewhere, so that `failures` leaves the task out.
+  /// Told of each failed run. Returns true if the cause is reported elsewhere, so that the task raises no problem.
   std::function<bool(metadata::ShardId, const metadata::state::TaskRow&)> on_failure = {};
 };
 
@@ -72,8 +72,6 @@ class Executor {
   void leadership(metadata::ShardId shard, bool leads);
   /// The shard may have a task that is due (state::Observer::tasks_added).
   void wake(metadata::ShardId shard);
-  /// Some tasks that have failed repeatedly, each with its reason. Any thread.
-  std::vector<std::string> failures() const;
 
  private:
   struct Impl;

@@ -30,11 +30,6 @@ bool PinKeeper::is_pinned(const Digest& digest) const {
   return blobs_.contains(digest);
 }
 
-std::vector<std::string> PinKeeper::failures() const {
-  const std::scoped_lock lock(mutex_);
-  return failures_;
-}
-
 net::Task<> PinKeeper::run() {
   for (;;) {
     const std::uint64_t seen = changed_.version();
@@ -72,8 +67,7 @@ net::Task<> PinKeeper::complete_all() {
     if (!done && done.error().code == Code::kCancelled) co_return done;
     if (!done) failures.push_back(fmt::format("the pinned image {} is incomplete: {}", pin, done.error().detail));
   }
-  const std::scoped_lock lock(mutex_);
-  failures_ = std::move(failures);
+  problems_.replace_all(std::move(failures));
   co_return Result<>();
 }
 

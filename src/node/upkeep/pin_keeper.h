@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "src/base/problems.h"
 #include "src/base/ttl_cache.h"
 #include "src/net/loop.h"
 #include "src/net/scope.h"
@@ -28,8 +29,6 @@ class PinKeeper {
   void leadership(metadata::ShardId shard, bool leads);
 
   bool is_pinned(const Digest& digest) const;
-  /// A sentence for each pinned image that could not be completed.
-  std::vector<std::string> failures() const;
 
  private:
   net::Task<> run();
@@ -43,9 +42,9 @@ class PinKeeper {
   std::atomic<bool> leads_{false};
   net::Event changed_;
   TtlCache<bool> imported_{2000};  // by repository and digest
-  mutable std::mutex mutex_;       // guards the next two
+  mutable std::mutex mutex_;       // guards blobs_
   std::set<Digest> blobs_;
-  std::vector<std::string> failures_;
+  ProblemReporter problems_{ProblemCode::kContent, ProblemSubject::shared("pins")};
   net::Scope scope_;  // last
 };
 

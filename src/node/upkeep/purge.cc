@@ -86,11 +86,12 @@ net::Task<void> Purge::step(Due due) {
   co_return co_await metadata_.postpone_task(due.shard, key, row.revision, late_max_, "");
 }
 
-std::vector<std::string> Purge::foreign() const {
-  std::vector<std::string> all;
+RaisedProblems Purge::find_problems() const {
+  RaisedProblems all;
   const std::scoped_lock lock(mutex_);
   for (const auto& [backend, objection] : objections_)
-    if (!objection.empty()) all.push_back(objection);
+    if (!objection.empty())
+      all.push_back({ProblemCode::kBackend, objection, ProblemSubject::shared(kBackendOwnership)});
   return all;
 }
 

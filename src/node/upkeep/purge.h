@@ -7,7 +7,7 @@
 // A delete may take effect `late_max` after it began, also one of an earlier leader. So its task stands for that long
 // afterwards, and with it the row that keeps everybody from counting on the object (state::PurgeRow).
 //
-// Threads: the executor's loop alone, but for `foreign`. Lifetime: the executor is stopped before this and the
+// Threads: the executor's loop alone. Lifetime: the executor is stopped before this and the
 // references go.
 
 #include <map>
@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "src/base/problems.h"
 #include "src/node/upkeep/executor.h"
 
 namespace kraken::backend {
@@ -34,10 +35,10 @@ class Purge {
   net::Task<void> claim(std::string backend);
   /// Tasks of kind kPurge are run by this. REQUIRES: before the executor starts.
   void add_to(Executor& executor);
-  /// A sentence for each backend that was found not to be this cluster's, with what to do. Any thread.
-  std::vector<std::string> foreign() const;
 
  private:
+  /// The backends that were found not to be this cluster's. Any thread.
+  RaisedProblems find_problems() const;
   net::Task<std::optional<Duration>> run(Due due);
   net::Task<void> step(Due due);
   const backend::Place* purged_place(const std::string& name) const;
@@ -50,6 +51,7 @@ class Purge {
   const backend::Backends* const backends_;
   mutable std::mutex mutex_;
   std::map<std::string, std::string> objections_;  // by backend, as last found; "": none. By mutex_
+  ProblemCheck problems_{[this] { return find_problems(); }};
 };
 
 }  // namespace kraken::tasks

@@ -239,13 +239,15 @@ net::Task<void> BackendCache::note_loss(const backend::Place& place, Digest dige
   co_return Result<>();
 }
 
-std::vector<std::string> BackendCache::losses() const {
-  std::vector<std::string> messages;
+RaisedProblems BackendCache::find_problems() const {
+  RaisedProblems found;
   const std::scoped_lock lock(mutex_);
   for (const auto& [digest, backend] : losses_)
-    messages.push_back(
-        fmt::format("{} has lost blob {}, and no node has a copy; push its image again", backend, digest.str()));
-  return messages;
+    found.push_back(
+        {ProblemCode::kNoCopy,
+         fmt::format("{} has lost blob {}, and no node has a copy; push its image again", backend, digest.str()),
+         ProblemSubject::part_of_node("evicted blobs")});
+  return found;
 }
 
 net::Task<void> BackendCache::watch_losses() {

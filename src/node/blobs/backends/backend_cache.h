@@ -2,6 +2,7 @@
 // The nodes' disks as a cache of the backends: write-back and fetching (backed.cc, backend_fetch.cc,
 // reading/growing.cc), eviction (evict.cc) and membership (members.cc). Threads: any loop.
 
+#include "src/base/problems.h"
 #include "src/base/ttl_cache.h"
 #include "src/node/blobs/reading/piece_hashes.h"
 #include "src/node/blobs/reading/replica_reader.h"
@@ -64,8 +65,6 @@ class BackendCache : public Component {
   net::Task<bool> is_only_elsewhere(Digest digest);
   /// This node's copy leaves the disk; its bytes. kConflict: no durable backend has the blob, or shows it now.
   net::Task<std::uint64_t> evict(Digest digest, Evictable what = {});
-  /// Messages about blobs whose only copy a backend has lost.
-  std::vector<std::string> losses() const;
   /// kConflict: the fetch has stored the blob.
   net::Task<TorrentInfo> describe_fetch(HashRequest request);
   /// Forgets the losses that a push or a delete has since resolved. Runs until cancelled.
@@ -96,6 +95,8 @@ class BackendCache : public Component {
   /// `open_coming` without failover. Sets `relays` if the bytes come from another node.
   net::Task<content::SourcePtr> open_at_fetcher(std::string name, Digest digest, std::uint64_t offset,
                                                 std::optional<std::uint64_t> length, bool* relays);
+  /// The blobs whose only copy a backend has lost.
+  RaisedProblems find_problems() const;
   net::Task<void> write_back_now(Digest digest, std::string place);
   /// Requests with the same key share one fetch, and its failure.
   std::string refresh_name(const std::string& name, const Digest& digest) const;
@@ -126,6 +127,7 @@ class BackendCache : public Component {
   TtlCache<bool> mismatched_{10'000};  // by digest: a backend has sent other bytes, so its ranges are not trusted
   mutable std::mutex mutex_;
   std::map<Digest, std::string> losses_;  // the backend's title; guarded by mutex_
+  ProblemCheck problems_{[this] { return find_problems(); }};
 };
 
 }  // namespace kraken::blobs

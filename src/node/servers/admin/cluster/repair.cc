@@ -11,7 +11,7 @@
 #include "src/node/servers/admin/cluster/repair_jobs.h"
 #include "src/api/admin.h"
 #include "src/api/binder.h"
-#include "src/node/blobs/upkeep/hash_scrubber.h"
+#include "src/node/health/repair_status.h"
 #include "src/node/blobs/upkeep/scrubber.h"
 #include "src/node/work/routes.h"
 #include "src/net/deadline.h"
@@ -55,11 +55,6 @@ Cursor cursor_of(std::string_view text) {
     cursor[std::string(one.substr(0, equals))] = {number(one.substr(equals + 1, dot - equals - 1)), number(one.substr(dot + 1))};
   }
   return cursor;
-}
-
-RepairWork work_of(const tasks::RepairStatus& status) {
-  return {status.epoch, status.copies_left, status.bytes_left, status.let_go_left, status.without_copy, status.bytes_per_second,
-          {status.waits_for.begin(), status.waits_for.end()}};
 }
 
 net::Task<NodeRepairStart> node_begin(Shared deps, api::Repair::NodeStart start) {
@@ -220,16 +215,6 @@ void add_repair_routes(http::Router& router, RepairDeps deps) {
   serve(api::kRepair.node_progress, node_progress);
   serve(api::kRepair.plan, cluster_plan);
   serve(api::kRepair.node_plan, node_plan);
-}
-
-RepairStatus repair_status(const tasks::Repair& repair, const blobs::Scrubber& scrubber, const blobs::HashScrubber& hash_scrubber) {
-  const blobs::HashScrubber::Status hashing = hash_scrubber.status();
-  const auto& after = hashing.position.after;
-  const tasks::RepairStatus status = repair.status();
-  const blobs::ScrubberStatus scrub = scrubber.status();
-  return {work_of(status), status.shards_led, status.shards_satisfied, status.lost, status.copies_done, status.bytes_done, status.let_go_done,
-          HashingStatus{after.has_value(), after ? std::optional(after->str()) : std::nullopt, hashing.position.finished_at, hashing.files, hashing.corrupt, hashing.unreadable},
-          ScrubStatus{scrub.running, scrub.rounds, scrub.files, scrub.orphans, scrub.left, scrub.entered, scrub.missing, scrub.waits}, status.led, status.pending};
 }
 
 }  // namespace kraken::admin

@@ -12,7 +12,6 @@
 #include "src/node/health/status.h"
 
 namespace kraken::blobs {
-class HashScrubber;
 class Scrubber;
 }
 namespace kraken::jobs {
@@ -40,8 +39,5 @@ net::Task<RepairStart> start_repair(SharedRepairDeps deps, bool checks_files);
 net::Task<RepairProgress> repair_progress(SharedRepairDeps deps, std::string_view cursor, std::string origin);
 
 void add_repair_routes(http::Router& router, RepairDeps deps);
-
-/// For /status: this node's share of the repair, and its last scrub.
-RepairStatus repair_status(const tasks::Repair& repair, const blobs::Scrubber& scrubber, const blobs::HashScrubber& hash_scrubber);
 
 }  // namespace kraken::admin
