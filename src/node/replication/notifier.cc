@@ -5,9 +5,9 @@
 #include <set>
 
 #include "src/base/log.h"
+#include "src/base/problems.h"
 #include "src/node/metadata/pages.h"
 #include "src/node/replication/endpoint_client.h"
-#include "src/node/upkeep/failure_board.h"
 
 namespace kraken::remotes {
 namespace {
@@ -70,7 +70,7 @@ struct Notifier::Impl {
   const jobs::Leadership& leadership;
   net::Loop& loop;
   net::Event event;
-  tasks::FailureBoard board;
+  ProblemReporter problems{ProblemCode::kContent, ProblemSubject::shared("webhooks")};
   std::vector<std::unique_ptr<Lane>> lanes;
   net::WorkerScope scope;  // last
 };
@@ -106,10 +106,10 @@ net::Task<void> Notifier::Impl::tell_next(Lane& lane) {
   const auto done = co_await tell(lane, shard);
   const auto& endpoint = lane.client.endpoint().settings;
   const std::string key = fmt::format("{}/{}", endpoint.name, shard.value());
-  if (done) board.resolve(key);
+  if (done) problems.resolve(key);
   if (done || done.error().code == Code::kCancelled) co_return done;
   const Duration rest = lane.client.failed(done.error());
-  board.report(key, fmt::format("events for webhook {} are delayed: {}", endpoint.name, done.error().detail),
+  problems.raise(key, fmt::format("events for webhook {} are delayed: {}", endpoint.name, done.error().detail),
                rest + std::chrono::minutes(1));
   lane.due.insert(shard);
   co_return co_await net::sleep_for(rest);
@@ -198,7 +198,5 @@ Notifier::~Notifier() { impl_->scope.stop_and_wait(); }  // a posted wake() may 
 void Notifier::wake(ShardId shard) {
   if (!impl_->lanes.empty()) impl_->loop.post([impl = impl_, shard] { impl->mark_due(shard); });
 }
-
-std::vector<std::string> Notifier::failures() const { return impl_->board.messages(); }
 
 }  // namespace kraken::remotes

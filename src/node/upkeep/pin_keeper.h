@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "src/base/problems.h"
 #include "src/base/ttl_cache.h"
 #include "src/net/loop.h"
 #include "src/node/metadata/settings_follower.h"
@@ -23,8 +24,6 @@ class PinKeeper {
             jobs::Leadership& leadership, net::Workers& workers, net::Loop& loop);
 
   bool is_pinned(const Digest& digest) const;
-  /// A sentence for each pinned image that could not be completed.
-  std::vector<std::string> failures() const;
 
  private:
   net::Task<> step();
@@ -39,9 +38,9 @@ class PinKeeper {
   Duration pause_{};
   net::Event changed_;
   TtlCache<bool> imported_{2000};  // by repository and digest
-  mutable std::mutex mutex_;       // guards the next two
+  mutable std::mutex mutex_;       // guards blobs_
   std::set<Digest> blobs_;
-  std::vector<std::string> failures_;
+  ProblemReporter problems_{ProblemCode::kContent, ProblemSubject::shared("pins")};
   net::WorkerScope scope_;  // last
 };
 
