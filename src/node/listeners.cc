@@ -107,7 +107,7 @@ http::Rules Servers::rules(http::Ports ports) {
                              teams::push_counter(teams.activity),
                              registry::alias_rule(*registry_aliases_)});
   const auto goes_by_address = [this](const http::Operation& operation) { return !runtime_.gate && !is_from_agent(operation.headers); };
-  rules.insert(rules.begin(), http::browser_rule({names_, http_limits_.trusted_proxies, goes_by_address, is_console_page}));
+  rules.insert(rules.begin(), {http::cross_site_rule(is_console_page), http::own_name_rule({names_, http_limits_.trusted_proxies, goes_by_address})});
   return rules;
 }
 

@@ -15,6 +15,7 @@
 #include "config/values.h"
 #include "config/yaml_merge.h"
 #include "src/base/file.h"
+#include "src/base/text.h"
 #include "tools/client/target.h"
 
 namespace kraken::tools::deploy {
@@ -347,8 +348,7 @@ Result<Site> read_site(const SiteSources& sources) {
     const auto found = known.find(name.starts_with("REDIS_") ? "REDIS_*" : name);
     if (referenced.contains(name) && !site.values.contains(name)) continue;
     if (found == known.end()) {
-      std::string upper = name.substr(0, 64);
-      std::ranges::transform(upper, upper.begin(), [](unsigned char c) { return static_cast<char>(std::toupper(c)); });
+      const std::string upper = upper_case(name.substr(0, 64));
       const auto nearest =
           std::ranges::min_element(known, {}, [&](const auto& one) { return config::edit_distance(upper, one.first); });
       errors.push_back(fmt::format("{}: unknown variable {}; did you mean {}?", assigned.origin, name, nearest->first));

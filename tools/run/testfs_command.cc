@@ -6,7 +6,6 @@
 #include "http/errors.h"
 #include "http/server.h"
 #include "src/base/file.h"
-#include "src/net/certificates.h"
 #include "src/net/file_pool.h"
 #include "src/net/listen.h"
 #include "src/net/loop.h"
@@ -27,12 +26,8 @@ int serve(const Words& words) {
   block_stop_signals();
   if (auto allowed = net::check_bind(words.host, false); !allowed) return report(allowed.error());
   if (auto made = file::make_folders(words.folder); !made) return report(made.error());
-  const auto no_certificates = net::Certificates::open({}, "testfs");
-  if (!no_certificates) return report(no_certificates.error());
-  const http::OwnNames names(**no_certificates);
   http::Security security;
-  // It has no list of names, so it takes any.
-  security.rules.push_back(http::browser_rule({names, {}, [](const http::Operation&) { return false; }}));
+  security.rules.push_back(http::cross_site_rule());  // It has no list of names, so it takes any.
   net::Loops loops(1, "testfs");
   net::FilePool pool(2, 256);
   http::Router router;

@@ -4,6 +4,7 @@
 #include <sstream>
 
 #include "config/registry_name.h"
+#include "src/base/text.h"
 #include "tools/runtime/hosts_directories.h"
 #include "tools/runtime/snapshotters.h"
 
@@ -32,8 +33,7 @@ Result<ContainerdFile> find_registry_settings(const HostFiles& files, const std:
 
 std::vector<std::string> split_roots(const std::string& config_path) {
   std::vector<std::string> roots;
-  std::istringstream list(config_path);
-  for (std::string root; std::getline(list, root, ':');)
+  for (const std::string_view root : split(config_path, ':'))
     if (!root.empty()) roots.push_back((std::filesystem::path(root) / "").lexically_normal().parent_path());
   return roots;
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <sstream>
 
+#include "src/base/text.h"
 #include "src/registry/oci/mirror_request.h"
 #include "tools/runtime/edits.h"
 #include "tools/runtime/toml_text.h"
@@ -19,7 +20,7 @@ using RegistryEntries = std::map<std::string, RegistryEntry>;  // by prefix
 
 std::string host_of_location(const std::string& location) { return location.substr(0, location.find('/')); }
 
-std::string without_last_slashes(std::string text) { return text.erase(text.find_last_not_of('/') + 1); }
+std::string without_last_slashes(const std::string& text) { return std::string(trim_end(text, "/")); }
 
 Result<RegistryEntries> read_entries(const HostFiles& files) {
   RegistryEntries entries;

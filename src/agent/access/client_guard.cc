@@ -162,7 +162,8 @@ http::Rules ClientGuard::rules() {
   };
   return {rule([this](const Operation&) { return !deps_.peer_access.is_known(); }, &ClientGuard::await_heartbeat),
           {depends_on_terms, std::bind_front(&ClientGuard::await_terms, this)},
-          http::browser_rule(
+          http::cross_site_rule(),
+          http::own_name_rule(
               {deps_.own_names, deps_.trusted_proxies, std::bind_front(&ClientGuard::goes_by_address, this)}),
           {std::bind_front(&ClientGuard::is_shut_out, this), refuse},
           mirror,

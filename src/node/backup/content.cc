@@ -30,28 +30,25 @@ net::Task<Part> export_remote(Job& job, std::string label, ShardId shard, Rows w
 }
 
 net::Task<Stream> download_blob(const backend::Place& place, Digest digest) {
-  KR_CO_TRY(const std::shared_ptr<backend::Download> download,
-            co_await place.backend->open(place.layout.blob("", digest), 0));
-  co_return stream_of([download](std::span<char> into) { return download->read(into); });
+  KR_CO_TRY(auto download, co_await place.backend->open(place.layout.blob("", digest), 0));
+  co_return reader_of(std::move(download));
 }
 
-/// Feeds a stream to an upload.
+/// Feeds an upload, and fails unless the content has exactly the expected size.
 struct UploadBody {
-  Stream stream;
+  http::BodyReader reader;
   std::uint64_t left;
-  std::string chunk = {};
-  std::size_t used = 0;
 
   net::Task<std::size_t> read(std::span<char> into) {
-    if (used == chunk.size() && left > 0) {
-      KR_CO_TRY(chunk, co_await stream());
-      if (chunk.empty() || chunk.size() > left) co_return fail(Code::kCorrupt, "the blob has the wrong size");
-      left -= chunk.size();
-      used = 0;
+    if (left == 0) co_return std::size_t{0};
+    KR_CO_TRY(const std::size_t bytes, co_await reader(into));
+    std::size_t excess = 0;
+    if (char byte = 0; bytes == left) {
+      KR_CO_TRY(excess, co_await reader(std::span(&byte, 1)));
     }
-    const std::size_t copied = chunk.copy(into.data(), into.size(), used);
-    used += copied;
-    co_return copied;
+    if (bytes == 0 || bytes + excess > left) co_return fail(Code::kCorrupt, "the blob has the wrong size");
+    left -= bytes;
+    co_return bytes;
   }
 };
 
@@ -110,10 +107,7 @@ net::Task<Stream> read_blob(Job& job, Digest digest) {
         blob.permit, digest,
         {.from = content::ReadOptions::From::kStored, .consistency = content::Consistency::kStale});
     const auto ready = source ? co_await (*source)->verify() : std::unexpected(source.error());
-    if (ready) {
-      const auto bytes = std::make_shared<remotes::Bytes>(*std::move(source), job.pool);
-      co_return stream_of([bytes](std::span<char> into) { return bytes->read(into); });
-    }
+    if (ready) co_return remotes::reader_of(*std::move(source), job.pool);
     if (ready.error().code == Code::kCancelled) co_return std::unexpected(ready.error());
     why = ready.error().detail;
   }
@@ -144,7 +138,7 @@ net::Task<Stream> read_blob(Job& job, const BlobRecord& blob) {
 net::Task<> upload_blob(Job& job, Stream content, blobs::UploadHints hints) {
   blobs::Service& blobs = job.cluster.blobs;
   KR_CO_TRY(const UploadId id, co_await blobs.uploads.start_upload(hints));
-  UploadBody body{.stream = std::move(content), .left = *hints.bytes};
+  UploadBody body{.reader = std::move(content), .left = *hints.bytes};
   const auto appended = co_await blobs.uploads.append(id, std::nullopt, hints.bytes,
                                                       [&body](std::span<char> into) { return body.read(into); });
   Result<bool> committed;
@@ -177,7 +171,7 @@ net::Task<http::ClientResponse> send_request(Job& job, http::ClientRequest reque
 
 Stream stream_of(http::ClientResponse response) {
   const auto shared = std::make_shared<http::ClientResponse>(std::move(response));
-  return stream_of([shared](std::span<char> into) { return shared->read(into); });
+  return [shared](std::span<char> into) { return shared->read(into); };
 }
 
 }  // namespace kraken::backup

@@ -115,8 +115,7 @@ class Refill {
     const std::string key = place->layout.blob(name, blob.digest);
     KR_CO_TRY(const auto object, co_await place->backend->stat(key));
     KR_CO_TRY(const std::shared_ptr<backend::Download> download, co_await place->backend->open(key, 0));
-    co_return co_await upload(blob, stream_of([download](std::span<char> into) { return download->read(into); }),
-                              object.bytes);
+    co_return co_await upload(blob, reader_of(download), object.bytes);
   }
 
   net::Task<> from_backup(const Needed& blob) {

@@ -95,8 +95,7 @@ net::Task<void> StockOrigins::send_to(net::HostPort at, std::string name, Digest
     auto chunk = request_of(http::Method::kPatch, target);
     chunk.headers = {
         {"Content-Range", fmt::format("{}-{}", offset, offset + bytes)}};  // stock's end is behind the last
-    chunk.body =
-        http::BodySource{.read = [source](std::span<char> into) { return source->read(into); }, .length = bytes};
+    chunk.body = http::BodySource{.read = source, .length = bytes};
     KR_CO_TRY(auto answered, co_await ask(at, std::move(chunk)));
     if (answered.status == kIsThere) co_return Result<>();
     KR_CO_TRY(auto taken, co_await backend::accepted(std::move(answered), at.host));
