@@ -1,10 +1,7 @@
 #include "src/agent/api.h"
 
 #include <algorithm>
-#include <sstream>
 #include <vector>
-
-#include <nlohmann/json.hpp>
 
 #include "http/errors.h"
 #include "http/request_info.h"
@@ -13,7 +10,6 @@
 #include "src/api/messages/swarm.h"
 #include "src/api/binder.h"
 #include "src/api/uber.h"
-#include "src/base/json_fields.h"
 #include "src/base/vitals.h"
 #include "src/registry/content/sender.h"
 #include "src/registry/oci/answers.h"
@@ -94,21 +90,14 @@ net::Task<void> get_blob(Api api, http::Exchange& exchange) {
   co_return co_await send_blob(exchange, *std::move(blob));
 }
 
-/// Which of the digests in the body, one per line, are in the cache. For `kraken repair --from-agents`.
-net::Task<void> post_cache(Api api, http::Exchange& exchange) {
-  KR_CO_TRY(const std::string body, co_await exchange.read_all(1 << 20));
-  auto cached = nlohmann::json::array();
-  std::istringstream lines(body);
-  for (std::string line; lines >> line;) {
-    KR_CO_TRY(const Digest digest, Digest::parse(line));
-    if (api.blobs->storage().cached_bytes(digest)) cached.push_back(line);
-  }
-  co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, cached.dump());
+/// For `kraken repair --from-agents`.
+api::DigestArray post_cache(const Api& api, api::DigestLines asked) {
+  std::erase_if(asked.digests, [&](const Digest& digest) { return !api.blobs->storage().cached_bytes(digest); });
+  return {std::move(asked.digests)};
 }
 
-net::Task<void> get_cached(Api api, http::Exchange& exchange) {
-  KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
-  auto cached = co_await api.store->open(content::Permit::for_replication(), digest, {.from = content::ReadOptions::From::kStored});
+net::Task<void> get_cached(Api api, http::Exchange& exchange, api::CachedBlob blob) {
+  auto cached = co_await api.store->open(content::Permit::for_replication(), blob.digest, {.from = content::ReadOptions::From::kStored});
   if (!cached && cached.error().code == Code::kNotFound) co_return co_await exchange.reply(404);
   KR_CO_TRY(auto source, std::move(cached));
   co_return co_await send_blob(exchange, std::move(source));
@@ -156,37 +145,29 @@ net::Task<void> get_blacklist(Api api, http::Exchange& exchange) {
   co_return co_await api::reply_text(exchange, std::move(body));
 }
 
-net::Task<void> get_swarm(Api api, http::Exchange& exchange) {
-  std::optional<Digest> only;
-  if (const auto named = exchange.request().query("digest")) {
-    KR_CO_TRY(only, Digest::parse(*named));
-  }
-  KR_CO_TRY(const auto torrents, co_await api.scheduler->torrents(only));
+net::Task<SwarmSample> get_swarm(Api api, const http::RequestHead& head, api::SwarmQuery query) {
+  KR_CO_TRY(const auto torrents, co_await api.scheduler->torrents(query.digest));
   KR_CO_TRY(const auto self, co_await api.scheduler->options());
   SwarmSample sample{self.peer_id.hex(), self.host};
   for (const p2p::TorrentStatus& one : torrents) {
-    const std::string name = http::may(exchange.request(), http::Verb::kList, one.ns) ? one.ns : "";
+    const std::string name = http::may(head, http::Verb::kList, one.ns) ? one.ns : "";
     sample.torrents.push_back({one.digest.str(), name, one.bytes, one.bytes_here, one.bytes_from_origins, one.bytes_from_peers, one.bytes_given,
                                one.is_complete, one.map, std::string(one.waits_for)});
     for (const auto& [peer, share, from, to] : one.neighbours) sample.torrents.back().neighbours.push_back({peer.peer_id.hex(), peer.ip, peer.origin, share, from, to});
   }
-  std::string body = message_text(sample) + "\n";
-  co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, std::move(body));
+  co_return sample;
 }
 
-net::Task<void> get_pulls(Api api, http::Exchange& exchange) {
-  const nlohmann::json summary = api.blobs->pulls().summary(exchange.request().query("blobs").value_or(""));
-  return exchange.reply(200, {{"Content-Type", "application/json"}}, summary.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n");
-}
+admin::AgentPull get_pulls(const Api& api, const api::PulledBlobs& asked) { return api.blobs->pulls().summary(asked.blobs); }
 
 net::Task<void> get_metrics(Api api, http::Exchange& exchange) {
   api.condition->measure();
   return exchange.reply(200, {{"Content-Type", "text/plain; version=0.0.4; charset=utf-8"}}, vitals::scrape());
 }
 
-net::Task<void> post_heartbeat(Api api, http::Exchange& exchange) {
+Result<> post_heartbeat(const Api& api) {
   api.report_soon();
-  return exchange.reply(200);
+  return {};
 }
 
 }  // namespace
@@ -194,7 +175,7 @@ net::Task<void> post_heartbeat(Api api, http::Exchange& exchange) {
 void add_routes(http::Router& router, Api deps) {
   using namespace api;
   // Every other method is as if the path were not there.
-  const auto add = [&](const Route& route, auto handler) {
+  const auto add = [&](const auto& route, auto handler) {
     Binder(router, deps)(route, handler);
     for (const http::Method other : http::kMethods)
       if (!route.methods.has(other)) router.add(route.rejecting(other, route.ports), not_here);

@@ -213,17 +213,18 @@ void Servers::add_role_routes(http::Router& router) {
   tracker::add_agents_route(router, swarm_.agents, [this](const http::RequestHead& head) {
     if (head.certificate) joining_->observe(*head.certificate);
     tracker::ClusterInfo info;
-    info.id = metadata_.cluster_id();
-    info.node = runtime_.label;
-    info.has_preheat = preheat_->has_work();
-    info.is_ready = health_.not_ready().empty();
-    if (info.is_ready || metadata_.groups->not_ready().empty()) info.policy = metadata_.teams->agent_policy();
+    api::HeartbeatReply& reply = info.reply;
+    reply.cluster = metadata_.cluster_id();
+    reply.node = runtime_.label;
+    reply.preheat = preheat_->has_work();
+    reply.ready = health_.not_ready().empty();
+    if (reply.ready || metadata_.groups->not_ready().empty()) info.policy = metadata_.teams->agent_policy();
     const auto ring = membership_.ring().get();
-    for (const auto& member : ring->members()) info.nodes.push_back(membership_.ring().host_of(member.label).value_or(member.host));
-    if (runtime_.gate) info.peer_access = runtime_.checks_peers ? "on" : "off";
-    info.is_open = config_.access.open;
-    info.names = names_.listed();
-    info.peer_encryption = p2p::Encryption::name_of(swarm_.encryption());
+    for (const auto& member : ring->members()) reply.nodes.push_back(membership_.ring().host_of(member.label).value_or(member.host));
+    if (runtime_.gate) reply.p2p.access = runtime_.checks_peers ? "on" : "off";
+    reply.open = config_.access.open;
+    reply.names = names_.listed();
+    reply.p2p.encryption = p2p::Encryption::name_of(swarm_.encryption());
     return info;
   });
 }

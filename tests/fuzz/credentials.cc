@@ -77,9 +77,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view rest = text.substr(std::min(first.size() + 1, size));
   check_tokens(first, rest);
   check_pattern(first, rest);
-  if (const auto review = access::Review::decode(text))
-    require(access::Review::decode(review->encode()).value().head.route.need == review->head.route.need);
-  ignore(access::ReviewResult::decode(text), access::TrustUpdate::decode(text), access::read_jwks(text),
+  if (const auto message = parse_message<api::AccessReview>(text)) {
+    const auto review = access::Review::of(*message);
+    require(access::Review::of(review.message()).head.route.need == review.head.route.need);
+  }
+  ignore(parse_message<api::AccessVerdict>(text), parse_message<access::TrustUpdate>(text), access::read_jwks(text),
          access::parse_scopes({std::string(text)}), access::Htpasswd::parse(text, "users"));
   return 0;
 }

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <map>
-#include <nlohmann/json.hpp>
 #include <ranges>
 
 #include "src/base/human.h"
@@ -99,7 +98,7 @@ void PullLog::record_failure(const Digest& digest, MonotonicTime start, const Er
   observe(0, true, *pull->end - start);
 }
 
-nlohmann::json PullLog::summary(std::string_view prefixes) const {
+admin::AgentPull PullLog::summary(std::string_view prefixes) const {
   // One request per blob: the latest, except that a cache hit does not hide the download before it.
   std::map<std::string, Pull> latest;
   {
@@ -135,14 +134,14 @@ nlohmann::json PullLog::summary(std::string_view prefixes) const {
     waited += end - start - pull.client_time;
   }
   const double network_share = summed > Duration::zero() ? in_seconds(waited) / in_seconds(summed) : 0;
-  return {{"blobs", by_start.size()},
-          {"running", running},
-          {"bytes", bytes},
-          {"fetched_bytes", fetched_bytes},
-          {"seconds", in_seconds(elapsed)},
-          {"network_seconds", in_seconds(elapsed) * network_share},
-          {"age_seconds", by_start.empty() ? 0 : in_seconds(now - last_end)},
-          {"error", error}};
+  return {.error = error,
+          .blobs = by_start.size(),
+          .running = running,
+          .bytes = bytes,
+          .fetched_bytes = fetched_bytes,
+          .seconds = in_seconds(elapsed),
+          .network_seconds = in_seconds(elapsed) * network_share,
+          .age_seconds = by_start.empty() ? 0 : in_seconds(now - last_end)};
 }
 
 }  // namespace kraken::agent

@@ -6,9 +6,9 @@
 #include <deque>
 #include <memory>
 #include <mutex>
-#include <nlohmann/json_fwd.hpp>
 #include <string>
 
+#include "src/api/messages/admin.h"
 #include "src/base/metrics.h"
 #include "src/core/digest.h"
 #include "src/registry/content/source.h"
@@ -24,10 +24,9 @@ class PullLog {
   /// The blob could not be opened.
   void record_failure(const Digest& digest, MonotonicTime start, const Error& error);
 
-  /// Of the blobs whose hexadecimal digests start with one of the comma-separated prefixes:
-  /// {blobs, running, bytes, fetched_bytes: not from the cache, seconds: with any request open,
-  ///  network_seconds: the part of it spent waiting for data rather than for the client, age_seconds, error}
-  nlohmann::json summary(std::string_view prefixes) const;
+  /// Sums up the blobs whose hexadecimal digests start with one of the comma-separated prefixes. `fetched_bytes` did
+  /// not come from the cache, `seconds` had any request open, and `network_seconds` of them waited for data.
+  admin::AgentPull summary(std::string_view prefixes) const;
 
  private:
   static constexpr std::size_t kKept = 1024;
