@@ -1,8 +1,8 @@
 #include "src/node/replication/registry_target.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
+#include "src/base/json_fields.h"
 #include "src/base/log.h"
 #include "src/core/manifest.h"
 #include "src/net/parallel.h"
@@ -15,6 +15,11 @@ namespace {
 constexpr std::size_t kBlobsAtOnce = 4;        // of one image
 constexpr int kDepthMax = 2 * kIndexDepthMax;  // indexes in indexes, and what is attached to what is attached
 constexpr std::size_t kAnswerBytesMax = 64 << 10;
+
+struct TagsChecksum {
+  Digest checksum{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(checksum) }
+};
 
 }  // namespace
 
@@ -78,11 +83,9 @@ net::Task<std::optional<Digest>> RegistryTarget::tags_checksum(Repository reposi
   const std::string path = server_.path(repository, fmt::format("tags/list?checksum=true&n={}&last={}", count, after));
   KR_CO_TRY(auto response, co_await server_.ask_well(request_of(http::Method::kGet, path), repository.str()));
   KR_CO_TRY(const std::string text, co_await response.read_all(kAnswerBytesMax));
-  const auto body = nlohmann::json::parse(text, nullptr, false);
-  if (!body.contains("checksum") || !body["checksum"].is_string())
-    co_return fail(Code::kProtocol, "{} sent no checksum of the tags of {}", server_.host(), repository.str());
-  KR_CO_TRY(const Digest sum, Digest::parse(body["checksum"].get<std::string>()));
-  co_return sum;
+  const auto body = parse_message<TagsChecksum>(text);
+  if (!body) co_return fail(Code::kProtocol, "{} sent no checksum of the tags of {}", server_.host(), repository.str());
+  co_return body->checksum;
 }
 
 net::Task<std::unique_ptr<backend::Download>> RegistryTarget::open(Repository repository, DigestName name,

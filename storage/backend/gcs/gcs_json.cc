@@ -1,106 +1,144 @@
 #include "storage/backend/gcs/gcs_json.h"
 
-#include <charconv>
-#include <nlohmann/json.hpp>
-
+#include "src/base/json_fields.h"
+#include "src/base/number.h"
 #include "src/core/base64.h"
 
 namespace kraken::backend::gcs_json {
 namespace {
 
-using nlohmann::json;
+struct ServiceError {
+  struct Cause {
+    std::string reason{};
+    void fields(this auto& s, auto each) { KR_NULLABLE(reason) }
+  };
+  struct Details {
+    std::string message{};
+    Lenient<std::vector<Cause>> errors{};
+    void fields(this auto& s, auto each) { KR_NULLABLE(message, errors) }
+  };
+  Details error{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(error) }
+};
 
-constexpr const char* kDigestKey = "kraken-sha256";
-constexpr const char* kMd5Key = "kraken-md5";
+struct TokenServerError {
+  std::string error{}, error_description{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(error) KR_NULLABLE(error_description) }
+};
 
-/// Null where anything on the way is missing or no object.
-const json& at(const json& value, const char* name) {
-  static const json null;
-  if (!value.is_object()) return null;
-  const auto found = value.find(name);
-  return found == value.end() ? null : *found;
-}
+/// What we keep beside an object's bytes.
+struct OwnMetadata {
+  std::string md5{}, sha256{};
+  void fields(this auto& s, auto each) {
+    each("kraken-md5", s.md5, Presence::kNullable);
+    each("kraken-sha256", s.sha256, Presence::kNullable);
+  }
+};
 
-std::string text_at(const json& value, const char* name) {
-  const json& text = at(value, name);
-  return text.is_string() ? text.get<std::string>() : std::string();
-}
+struct NewObject {
+  std::string content_type = "application/octet-stream", md5{};
+  OwnMetadata metadata{};
+  std::string name{};
+  void fields(this auto& s, auto each) {
+    each("contentType", s.content_type, Presence::kRequired);
+    each("md5Hash", s.md5, Presence::kRequired);
+    KR_REQUIRED(metadata, name)
+  }
+};
 
 /// The service writes numbers of 64 bits as text.
-Result<std::uint64_t> number_at(const json& value, const char* name) {
-  const std::string digits = text_at(value, name);
-  std::uint64_t number = 0;
-  const auto [end, ec] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-  if (digits.empty() || ec != std::errc() || end != digits.data() + digits.size())
-    return fail(Code::kProtocol, "the response has no valid {} for the object", name);
-  return number;
+struct ObjectResource {
+  std::string name{}, md5{};
+  Lenient<std::string> size{}, generation{};
+  Lenient<OwnMetadata> metadata{};
+  void fields(this auto& s, auto each) {
+    each("md5Hash", s.md5, Presence::kNullable);
+    KR_NULLABLE(name, size, generation, metadata)
+  }
+};
+
+/// An empty one has no items.
+struct ObjectListing {
+  std::vector<ObjectResource> items{};
+  std::vector<std::string> prefixes{};
+  std::string next{};
+  void fields(this auto& s, auto each) {
+    each("nextPageToken", s.next, Presence::kNullable);
+    KR_NULLABLE(items, prefixes)
+  }
+};
+
+struct TokenReply {
+  std::string access_token{};
+  std::uint64_t expires_in = 0;
+  void fields(this auto& s, auto each) { KR_REQUIRED(access_token, expires_in) }
+};
+
+struct AccountTokenReply {
+  AccountToken token{};
+  void fields(this auto& s, auto each) {
+    each("accessToken", s.token.text, Presence::kRequired);
+    each("expireTime", s.token.expires, Presence::kNullable);
+  }
+};
+
+Result<std::uint64_t> number_in(const Lenient<std::string>& digits, const char* name) {
+  const auto number = parse_number<std::uint64_t>(digits.value);
+  if (!number) return fail(Code::kProtocol, "the response has no valid {} for the object", name);
+  return *number;
 }
 
 }  // namespace
 
 std::optional<Refusal> parse_refusal(std::string_view text) {
-  const json answer = json::parse(text, nullptr, false);
-  const json& error = at(answer, "error");
-  // A token server has another form: {"error": "invalid_grant", "error_description": ".."}.
-  if (error.is_string()) return Refusal{error.get<std::string>(), text_at(answer, "error_description")};
-  if (!error.is_object()) return std::nullopt;
-  const json& reasons = at(error, "errors");
-  return Refusal{reasons.is_array() && !reasons.empty() ? text_at(reasons.front(), "reason") : "",
-                 text_at(error, "message")};
+  if (const auto login = parse_message<TokenServerError>(text)) return Refusal{login->error, login->error_description};
+  const auto reply = parse_message<ServiceError>(text);
+  if (!reply) return std::nullopt;
+  const auto& causes = reply->error.errors.value;
+  return Refusal{causes.empty() ? "" : causes.front().reason, reply->error.message};
 }
 
 std::string of(const Intended& object) {
   const std::string md5 = base64(object.md5);
-  const json written{{"name", object.name},
-                     {"contentType", "application/octet-stream"},
-                     {"md5Hash", md5},
-                     {"metadata", {{kDigestKey, object.digest.hex()}, {kMd5Key, md5}}}};
-  return written.dump(-1, ' ', false, json::error_handler_t::replace);
+  return message_text(NewObject{.md5 = md5, .metadata = {md5, object.digest.hex()}, .name = object.name});
 }
 
 Result<Stored> parse_stored(std::string_view text) {
-  const json object = json::parse(text, nullptr, false);
+  const auto object = parse_message<ObjectResource>(text).value_or(ObjectResource());
   Stored stored;
-  KR_TRY(stored.bytes, number_at(object, "size"));
-  KR_TRY(stored.generation, number_at(object, "generation"));
-  const json& beside = at(object, "metadata");
-  const auto digest = Digest::from_hex(text_at(beside, kDigestKey));
+  KR_TRY(stored.bytes, number_in(object.size, "size"));
+  KR_TRY(stored.generation, number_in(object.generation, "generation"));
+  const auto digest = Digest::from_hex(object.metadata.value.sha256);
   // A look-alike may have taken other bytes without a word.
-  const std::string md5 = text_at(object, "md5Hash");
-  const bool is_other = !md5.empty() && md5 != text_at(beside, kMd5Key);
+  const bool is_other = !object.md5.empty() && object.md5 != object.metadata.value.md5;
   if (digest && !is_other) stored.digest = *digest;
   return stored;
 }
 
 Result<KeyPage> parse_page(std::string_view text) {
-  const json list = json::parse(text, nullptr, false);
-  // An empty list has no items.
-  if (!list.is_object()) return fail(Code::kProtocol, "the response is not an object listing");
+  const auto listing = parse_message<ObjectListing>(text);
+  if (!listing) return fail(Code::kProtocol, "the response is not an object listing");
   KeyPage page;
-  for (const json& item : at(list, "items")) page.keys.push_back(text_at(item, "name"));
-  for (const json& item : at(list, "items"))
-    if (const auto size = number_at(item, "size")) page.sizes.push_back(*size);
-  for (const json& folder : at(list, "prefixes"))
-    if (folder.is_string()) page.folders.push_back(folder.get<std::string>());
-  page.next = text_at(list, "nextPageToken");
+  for (const ObjectResource& item : listing->items) {
+    page.keys.push_back(item.name);
+    if (const auto size = number_in(item.size, "size")) page.sizes.push_back(*size);
+  }
+  page.folders = listing->prefixes;
+  page.next = listing->next;
   return page;
 }
 
 Result<Token> parse_token(std::string_view text) {
-  const json answer = json::parse(text, nullptr, false);
-  const json& lasts = at(answer, "expires_in");
-  Token token{.text = text_at(answer, "access_token"), .lasts_seconds = 0};
-  if (token.text.empty() || !lasts.is_number_unsigned())
-    return fail(Code::kProtocol, "the response has no valid token");
-  token.lasts_seconds = lasts.get<std::uint64_t>();
-  return token;
+  const auto reply = parse_message<TokenReply>(text);
+  if (!reply || reply->access_token.empty()) return fail(Code::kProtocol, "the response has no valid token");
+  return Token{.text = reply->access_token, .lasts_seconds = reply->expires_in};
 }
 
 Result<AccountToken> parse_account_token(std::string_view text) {
-  const json answer = json::parse(text, nullptr, false);
-  AccountToken token{.text = text_at(answer, "accessToken"), .expires = text_at(answer, "expireTime")};
-  if (token.text.empty()) return fail(Code::kProtocol, "the response has no token for the service account");
-  return token;
+  const auto reply = parse_message<AccountTokenReply>(text);
+  if (!reply || reply->token.text.empty())
+    return fail(Code::kProtocol, "the response has no token for the service account");
+  return reply->token;
 }
 
 }  // namespace kraken::backend::gcs_json

@@ -5,10 +5,10 @@
 #include <set>
 
 #include "config/host.h"
+#include "src/base/json_fields.h"
 #include "src/core/manifest.h"
 #include "storage/backend/egress_policy.h"
 #include "storage/backend/http_service.h"
-#include "storage/backend/json_field.h"
 
 namespace kraken::backend {
 namespace {
@@ -52,6 +52,12 @@ Pauses::Keys login_key_of(const RegistryCredentials::Value& credentials) {
 }
 
 bool is_streamed(const http::ClientRequest& request) { return std::holds_alternative<http::BodySource>(request.body); }
+
+struct IssuedToken {
+  std::string token{}, access_token{};
+  Lenient<std::optional<std::uint64_t>> expires_in{};
+  void fields(this auto& s, auto each) { KR_NULLABLE(token, access_token, expires_in) }
+};
 
 }  // namespace
 
@@ -265,12 +271,11 @@ net::Task<Lasting<std::string>> RegistryClient::fetch_token(http::Url realm, std
   KR_CO_TRY(auto answered, co_await exchange(request));
   KR_CO_TRY(auto response, co_await accepted(std::move(answered), realm.host));
   KR_CO_TRY(const std::string body, co_await response.read_all(kTokenBytesMax));
-  const auto json = nlohmann::json::parse(body, nullptr, false);
-  Lasting<std::string> token{string_field(json, "token"), kDefaultLifetime};
-  if (token.login.empty()) token.login = string_field(json, "access_token");
+  const auto issued = parse_message<IssuedToken>(body).value_or(IssuedToken());
+  Lasting<std::string> token{issued.token.empty() ? issued.access_token : issued.token, kDefaultLifetime};
   if (token.login.empty()) co_return fail(Code::kProtocol, "{} returned no token", realm.host);
-  if (const auto seconds = json.find("expires_in"); seconds != json.end() && seconds->is_number_unsigned())
-    token.lasts = std::chrono::seconds(std::min<std::uint64_t>(seconds->get<std::uint64_t>(), 24h / 1s));
+  if (const auto seconds = issued.expires_in.value)
+    token.lasts = std::chrono::seconds(std::min<std::uint64_t>(*seconds, 24h / 1s));
   co_return token;
 }
 

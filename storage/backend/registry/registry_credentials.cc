@@ -1,12 +1,23 @@
 #include "storage/backend/registry/registry_credentials.h"
 
+#include "src/base/json_fields.h"
 #include "src/core/base64.h"
 #include "src/net/deadline.h"
 #include "src/net/program.h"
-#include "storage/backend/json_field.h"
 #include "storage/backend/secret_file.h"
 
 namespace kraken::backend {
+namespace {
+
+struct HelperOutput {
+  std::string username{}, secret{};
+  void fields(this auto& s, auto each) {
+    each("Username", s.username);
+    each("Secret", s.secret);
+  }
+};
+
+}  // namespace
 
 std::string RegistryCredentials::Value::basic() const { return "Basic " + base64(username + ":" + password); }
 
@@ -29,8 +40,8 @@ net::Task<Lasting<RegistryCredentials::Value>> RegistryCredentials::run_helper()
   if (!ended)
     co_return fail(ended.error().code == Code::kCancelled ? Code::kCancelled : Code::kDenied, "credsStore: {}",
                    ended.error().detail);
-  const auto json = nlohmann::json::parse(ended->output, nullptr, false);
-  Value value{.username = string_field(json, "Username"), .password = string_field(json, "Secret")};
+  const auto output = parse_message<HelperOutput>(ended->output).value_or(HelperOutput());
+  Value value{.username = output.username, .password = output.secret};
   // The output may contain a secret, so the error omits it.
   if (ended->code != 0 || value.username.empty() || value.password.empty())
     co_return fail(Code::kDenied, "{0} returned no credentials (exit code {1}); run `echo {2} | {0} get` to see why",

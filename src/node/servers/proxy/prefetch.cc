@@ -1,9 +1,9 @@
 #include "src/node/servers/proxy/prefetch.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 #include "http/errors.h"
+#include "src/base/json_fields.h"
 #include "src/registry/oci/image_blobs.h"
 
 namespace kraken::proxy {
@@ -12,25 +12,31 @@ namespace {
 
 constexpr std::size_t kBodyBytesMax = 64 * 1024;
 
-net::Task<> reply(http::Exchange& exchange, int status, const nlohmann::ordered_json& body) {
-  http::Headers headers{{"Content-Type", "application/json"}};
-  return exchange.reply(status, std::move(headers),
-                        body.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+struct PrefetchRequest {
+  Lenient<std::string> tag{}, trace_id{};
+  void fields(this auto& s, auto each) { KR_SPARSE(tag, trace_id) }
+};
+
+struct PrefetchSuccess {
+  std::string tag, trace_id;
+  bool prefetched = true;
+  std::string status = "success", message = "prefetching initiated successfully";
+  void fields(this auto& s, auto each) { KR_REQUIRED(tag, prefetched, status, message, trace_id) }
+};
+
+struct PrefetchFailure {
+  std::string error, message, trace_id;
+  bool prefetched = false;
+  std::string status = "failure";
+  void fields(this auto& s, auto each) { KR_REQUIRED(error, prefetched, status, message) KR_SPARSE(trace_id) }
+};
+
+net::Task<> reply(http::Exchange& exchange, int status, std::string json) {
+  return exchange.reply(status, {{"Content-Type", "application/json"}}, std::move(json));
 }
 
 net::Task<> failure(http::Exchange& exchange, int status, const std::string& message, const std::string& trace_id) {
-  nlohmann::ordered_json body;
-  body["error"] = http::reason_of(status);
-  body["prefetched"] = false;
-  body["status"] = "failure";
-  body["message"] = message;
-  if (!trace_id.empty()) body["trace_id"] = trace_id;
-  return reply(exchange, status, body);
-}
-
-std::string text_of(const nlohmann::json& object, const char* key) {
-  const auto found = object.find(key);
-  return found != object.end() && found->is_string() ? found->get<std::string>() : std::string();
+  return reply(exchange, status, message_text(PrefetchFailure{std::string(http::reason_of(status)), message, trace_id}));
 }
 
 /// Stock takes exactly <host>/<namespace>/<image:tag>; here the repository may be deeper.
@@ -61,23 +67,17 @@ net::Task<> Prefetch::image(Repository repository, registry::Reference reference
 
 net::Task<> Prefetch::handle(http::Exchange& exchange) {
   KR_CO_TRY(const auto body, co_await exchange.read_all(kBodyBytesMax));
-  const auto json = nlohmann::json::parse(body, nullptr, false);
-  if (json.is_discarded() || !json.is_object())
+  const auto request = parse_message<PrefetchRequest>(body);
+  if (!request)
     co_return co_await failure(exchange, 400, "invalid request body: not a JSON object", "");
-  const auto text = text_of(json, "tag");
-  const auto trace_id = text_of(json, "trace_id");
+  const std::string& text = request->tag.value;
+  const std::string& trace_id = request->trace_id.value;
   auto tag = parse_tag(text);
   if (!tag) co_return co_await failure(exchange, 400, tag.error().detail, trace_id);
   auto fetching = image(std::move(tag->repository), registry::Reference(std::move(tag->tag)));
   const auto done = co_await std::move(fetching);
   if (!done) co_return co_await failure(exchange, 500, "tag: " + text + ": " + done.error().detail, trace_id);
-  nlohmann::ordered_json answer;
-  answer["tag"] = text;
-  answer["prefetched"] = true;
-  answer["status"] = "success";
-  answer["message"] = "prefetching initiated successfully";
-  answer["trace_id"] = trace_id;
-  co_return co_await reply(exchange, 200, answer);
+  co_return co_await reply(exchange, 200, message_text(PrefetchSuccess{text, trace_id}));
 }
 
 }  // namespace kraken::proxy
