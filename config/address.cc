@@ -9,6 +9,7 @@
 #include "config/host.h"
 #include "config/text.h"
 #include "config/values.h"
+#include "src/base/text.h"
 
 namespace kraken::config {
 namespace {

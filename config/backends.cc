@@ -7,6 +7,7 @@
 #include "config/expression.h"
 #include "config/plaintext.h"
 #include "config/text.h"
+#include "src/base/text.h"
 
 namespace kraken::config {
 namespace {

@@ -10,6 +10,7 @@
 
 #include "config/text.h"
 #include "src/base/error.h"
+#include "src/base/text.h"
 
 namespace kraken::config {
 namespace {

@@ -4,6 +4,7 @@
 
 #include "config/address.h"
 #include "config/text.h"
+#include "src/base/text.h"
 
 namespace kraken::config {
 namespace {

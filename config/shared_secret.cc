@@ -3,6 +3,7 @@
 #include <cstdlib>
 
 #include "config/text.h"
+#include "src/base/text.h"
 
 namespace kraken::config {
 namespace {

@@ -12,8 +12,6 @@ namespace kraken::config {
 /// and any line ends. Bytes that are no UTF-8 stay.
 std::string plain_text(std::string bytes);
 bool is_utf8(std::string_view text);
-/// Of ASCII letters.
-std::string lower_case(std::string_view text);
 
 /// The first line that is indented by a tab; 0: none is.
 int tabbed_line(std::string_view text);

@@ -9,6 +9,7 @@
 
 #include "config/text.h"
 #include "src/base/file.h"
+#include "src/base/text.h"
 
 namespace kraken::config {
 namespace {

@@ -34,7 +34,8 @@ inline constexpr struct Catalog {
   Typed<ByName, StoredName> stored_name{admin(kGet, "/catalog/name", kToken, kClientPorts)};
   Typed<Change, TagHistory> history{read("/catalog/history/<tag...>")};
   Typed<Change, Tag> tag{read("/catalog/tag/<tag...>")},
-      set_tag{{kPut, tag.path, kClientPorts, kMayPush, kSetTag, kAdministration}};
+      set_tag{{kPut, tag.path, kClientPorts, kMayPush, kSetTag, kAdministration},
+              {.timeout = std::chrono::minutes(1)}};  // it may wait for write-through
   Typed<Change, RemovedTag> remove_tag{{kDelete, tag.path, kClientPorts, kMayDelete, kDeleteManifest, kAdministration}};
 } kCatalog;
 

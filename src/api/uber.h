@@ -7,6 +7,7 @@
 #include "src/api/messages/heartbeat.h"
 #include "src/api/messages/imports.h"
 #include "src/api/messages/names.h"
+#include "src/api/messages/peer_context.h"
 #include "src/api/messages/preheat.h"
 #include "src/api/messages/swarm.h"
 #include "src/api/messages/tracker.h"
@@ -63,7 +64,8 @@ inline constexpr struct Origin {
   Route replicate = route(kPost, "/namespace/<ns>/blobs/<digest>/remote/<remote>", kAdmin, kAdminister);
   Route head_blob = route(kHead, "/internal/namespace/<ns>/blobs/<digest>", kMayPull, kReadBlob);
   Route metainfo = route(kGet, "/internal/namespace/<ns>/blobs/<digest>/metainfo", kMayPull, kReadBlob);
-  Route peer_context = route(kGet, "/internal/peercontext", kAuthenticated, kShow);
+  Typed<void, PeerContext> peer_context{route(kGet, "/internal/peercontext", kAuthenticated, kShow),
+                                        {.timeout = std::chrono::seconds(3), .pace = Pace::kProbe}};
   Route start_upload = route(kPost, "/namespace/<ns>/blobs/<digest>/uploads", kMayPush, kStartUpload);
   Route patch_upload = route(kPatch, "/namespace/<ns>/blobs/<digest>/uploads/<uid>", kMayPush, kContinueUpload);
   Route commit_upload = route(kPut, "/namespace/<ns>/blobs/<digest>/uploads/<uid>", kMayPush, kContinueUpload);

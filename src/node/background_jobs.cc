@@ -4,6 +4,7 @@
 #include "src/base/file.h"
 #include "src/net/identity.h"
 #include "src/node/blobs/backends/backend_cache.h"
+#include "src/node/catalog/backends/backend_importer.h"
 #include "src/node/metadata/tag_history.h"
 
 namespace kraken::node {
@@ -25,7 +26,8 @@ tasks::PullNotes::Options pull_note_options(const config::NodeConfig::Gc& gc) {
 
 Result<> BackgroundJobs::open() {
   KR_TRY(auto rules, tasks::RetentionRules::make(config_.retention));
-  const auto note_options = pull_note_options(config_.gc);
+  auto note_options = pull_note_options(config_.gc);
+  note_options.has_backends = external_.backends != nullptr;
   // Scopes stop in the reverse order of their creation, so pulls are noted until the jobs have ended.
   pull_notes = std::make_unique<tasks::PullNotes>(note_options, *metadata_.client, workers_, *runtime_.jobs_loop);
   runner = std::make_unique<jobs::Runner>(runtime_.label, *metadata_.client, workers_, runtime_.jobs_loop->executor());
@@ -36,11 +38,11 @@ Result<> BackgroundJobs::open() {
                                      .has_retention = std::bind_front(&tasks::RetentionRules::looks_at_tags, rules)};
   if (external_.backends &&
       std::ranges::any_of(external_.backends->places(), [](const auto& one) { return !one->is_written; }))
-    expiry.can_fetch = std::bind_front(&blobs::BackendImporter::can_fetch, storage_.importer.get());
-  cache_expiry = std::make_unique<tasks::CacheExpiry>(std::move(expiry), *metadata_.client);
+    expiry.can_fetch = std::bind_front(&catalog::BackendImporter::can_fetch, storage_.catalog->importer());
+  cache_expiry = std::make_unique<tasks::CacheExpiry>(std::move(expiry), *storage_.catalog);
   leftovers = std::make_unique<tasks::Leftovers>(*metadata_.client, external_.backends.get(), config_.gc.history);
   retention =
-      std::make_unique<tasks::Retention>(std::move(rules), *metadata_.client, cache_expiry.get(), &metadata_.settings);
+      std::make_unique<tasks::Retention>(std::move(rules), *storage_.catalog, cache_expiry.get(), &metadata_.settings);
   executor = std::make_unique<tasks::Executor>(
       tasks::Options{.collects = !config_.gc.disabled,
                      .on_failure = std::bind_front(&BackgroundJobs::task_failed, this)},
@@ -52,24 +54,23 @@ Result<> BackgroundJobs::open() {
     const auto write_blob = [this](Digest digest, std::string backend) {
       return write_back_blob(digest, std::move(backend));
     };
-    versions = std::make_unique<blobs::BackendVersions>(*external_.backends, *metadata_.client);
+    versions = std::make_unique<catalog::BackendVersions>(*external_.backends, *storage_.catalog);
     write_back = std::make_unique<tasks::WriteBack>(
         tasks::WriteBack::Options{.read = storage_.manifest_reader(),
-                                  .write_version = std::bind_front(&blobs::BackendVersions::write, versions.get()),
+                                  .write_version = std::bind_front(&catalog::BackendVersions::write, versions.get()),
                                   .has_led = std::bind_front(&jobs::Leadership::has_led, &led_shards)},
-        *metadata_.client, write_blob, *external_.backends);
+        *storage_.catalog, write_blob, *external_.backends);
     write_back->add_to(*executor);
-    backend_repair =
-        std::make_unique<tasks::BackendRepair>(*metadata_.client, *external_.backends, storage_.manifest_reader());
+    backend_repair = std::make_unique<tasks::BackendRepair>(*storage_.catalog, *external_.backends);
   }
-  const remotes::Content content(*metadata_.client, *storage_.content, *runtime_.pool);
+  const remotes::Content content(*storage_.catalog, *storage_.content, *runtime_.pool);
   replication =
       std::make_unique<remotes::Replication>(remotes::Lane::Options{}, *external_.remotes, content, *external_.client);
   replication->add_to(*executor);
   comparison = std::make_unique<remotes::Comparison>(*replication, content, *runtime_.jobs_loop);
   missing_images = std::make_unique<remotes::MissingImages>(remotes::MissingImages::Options{}, *replication,
                                                             *storage_.blobs, workers_, *runtime_.jobs_loop);
-  metadata_.missing_images = missing_images.get();
+  storage_.missing_images = missing_images.get();
   const std::string address = fmt::format("{}://{}:{}", runtime_.certificates->server() == nullptr ? "http" : "https",
                                           config_.node.host, config_.proxy.port);
   notifier = std::make_unique<remotes::Notifier>(remotes::Notifier::Options{.address = address}, *external_.endpoints,
@@ -154,7 +155,7 @@ bool BackgroundJobs::task_failed(kv::ShardId shard, const metadata::state::TaskR
 
 void BackgroundJobs::make_repair() {
   pins = std::make_unique<tasks::PinKeeper>(
-      *metadata_.client, metadata_.settings, [this] { repair->request(); }, led_shards, workers_, *runtime_.jobs_loop);
+      *storage_.catalog, metadata_.settings, [this] { repair->request(); }, led_shards, workers_, *runtime_.jobs_loop);
   tasks::RepairOptions options;
   options.is_pinned = std::bind_front(&tasks::PinKeeper::is_pinned, pins.get());
   options.copies_max = config_.repair.copies_max;
@@ -195,6 +196,7 @@ void BackgroundJobs::make_backup() {
       .label = runtime_.label,
       .name = net::Identity::parse(runtime_.certificates->identity()).value_or(net::Identity()).cluster,
       .metadata = *metadata_.client,
+      .catalog = *storage_.catalog,
       .groups = *metadata_.groups,
       .store = *metadata_.store,
       .blobs = *storage_.blobs,
@@ -207,7 +209,7 @@ void BackgroundJobs::make_backup() {
       .runner = *runner,
       .internal = *runtime_.client,
       .external = *external_.client,
-      .admin_addresses = metadata_.ways(config_.admin.port),
+      .nodes = metadata_.nodes,
       .write_back = std::bind_front(&BackgroundJobs::write_back_blob, this)};
   backup = std::make_unique<backup::Service>(std::move(cluster), metadata_.backup_state, metadata_.settings, workers_,
                                              runtime_.jobs_loop->executor());

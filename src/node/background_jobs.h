@@ -4,9 +4,9 @@
 #include <memory>
 
 #include "src/node/backup/service.h"
-#include "src/node/blobs/backends/backend_versions.h"
 #include "src/node/blobs/upkeep/evictor.h"
 #include "src/node/blobs/upkeep/hash_scrubber.h"
+#include "src/node/catalog/backends/backend_versions.h"
 #include "src/node/pulls.h"
 #include "src/node/replication/comparison.h"
 #include "src/node/storage.h"
@@ -33,7 +33,7 @@ class BackgroundJobs final : private ShardListener {
   std::unique_ptr<jobs::Runner> runner;
   std::unique_ptr<jobs::Scheduler> scheduler;
   std::unique_ptr<tasks::BackendRepair> backend_repair;  // null without backends
-  std::unique_ptr<blobs::BackendVersions> versions;      // null without backends
+  std::unique_ptr<catalog::BackendVersions> versions;    // null without backends
   std::unique_ptr<tasks::Purge> purge;
   std::unique_ptr<tasks::WriteBack> write_back;  // null without backends
   std::unique_ptr<remotes::Replication> replication;

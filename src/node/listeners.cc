@@ -3,14 +3,16 @@
 #include "http/browsers.h"
 #include "http/errors.h"
 #include "http/router.h"
+#include "src/api/nodes.h"
 #include "src/node/access/join_routes.h"
 #include "src/node/access/review_routes.h"
 #include "src/node/access/token_route.h"
+#include "src/node/peers/relay.h"
 #include "src/node/servers/admin/content/cache.h"
 #include "src/node/servers/admin/content/catalog.h"
 #include "src/node/servers/admin/content/collection.h"
 #include "src/node/health/diagnosis.h"
-#include "src/node/peers/fleet.h"
+#include "src/node/peers/agents.h"
 #include "src/node/offline/inspect_requests.h"
 #include "src/node/health/node_status.h"
 #include "src/node/health/process.h"
@@ -141,7 +143,7 @@ void Servers::add_admin_routes(http::Router& router) {
   admin::add_inspect_routes(router, {*metadata_.store, config_.metadata.path, config_.blobs.path}, *runtime_.pool);
   admin::add_repository_routes(router, *jobs_.runner, *storage_.catalog, [this] { return storage_.blobs->disk.push_load(); });
   teams::add_routes(router, *teams_);
-  admin::add_fleet_route(router, status_);
+  agents_.add_route(router);
   preheat::add_routes(router, *preheat_);
   jobs_.backup->add_routes(router, [this] {
     std::vector<backup::AgentAddress> agents;
@@ -150,7 +152,7 @@ void Servers::add_admin_routes(http::Router& router) {
   });
   remotes::add_routes(router, *jobs_.runner, *jobs_.comparison);
   jobs::add_routes(router, {*jobs_.runner, *jobs_.scheduler, *preheat_});
-  blobs::add_passing_on(router, api::kBetweenNodes.relay_admin, *runtime_.client, membership_.ring().addresses(config_.admin.port));
+  peers::add_passing_on(router, api::kBetweenNodes.relay_admin, *runtime_.client, membership_.ring().addresses(config_.admin.port));
 }
 
 void Servers::add_role_routes(http::Router& router) {
@@ -171,7 +173,7 @@ void Servers::add_role_routes(http::Router& router) {
   index.store = storage_.content.get();
   index.pulls = jobs_.pulls.get();
   index.replicate = [this](QualifiedTag tag) { return jobs_.replication->send_again(std::move(tag)); };
-  static_assert(blob::Store::kSmallBytes <= registry::kEnclosedBytesMax, "agents take no longer answer");
+  static_assert(blob::Store::kSmallBytes <= api::kEnclosedBytesMax, "agents take no longer answer");
   index.manifest_at_hand = [this](const content::Checked& manifest) { return storage_.files->recent(manifest.digest); };
   index.origin_address = config::host_with_port(membership_.own_host(), config_.origin.port);
 
@@ -200,7 +202,7 @@ void Servers::add_role_routes(http::Router& router) {
   tracker::add_routes(router, tracker);
   api::add_health(router, std::bind_front(readiness, std::cref(health_)));
   blobs::add_internal_routes(router, *storage_.blobs);
-  blobs::add_passing_on(router, api::kBetweenNodes.relay, *runtime_.client, membership_.ring().addresses(config_.origin.port));
+  peers::add_passing_on(router, api::kBetweenNodes.relay, *runtime_.client, membership_.ring().addresses(config_.origin.port));
   add_pauses_route(router, pause_relay_->pauses());
   add_registries_route(router, *mirrors_);
   keys_exchange_->add_routes(router);

@@ -11,7 +11,7 @@ namespace kraken::node {
 
 Result<> Membership::open() {
   KR_TRY(members_, config::members(config_));
-  KR_TRY(ring::Ring ring, ring_of(config_));
+  KR_TRY(ring::Ring ring, config::ring_of(config_));
   ring_.set(std::move(ring));
   for (const config::Member& member : members_)
     if (member.label == runtime_.label) ring_.found(runtime_.label, member.host);
@@ -26,7 +26,7 @@ bool Membership::adopt(const group::AdoptedRing& adopted) {
   for (const config::Member& member : hashstate()) labels.insert(member.label);
   runtime_.certificates->trust().set_nodes(std::move(labels));
   std::vector<ring::Member> leaving;
-  auto ring = ring_of(adopted, hash_of(config_), leaving);
+  auto ring = ring_of(adopted, config::hash_of(config_), leaving);
   if (!ring) {
     log::error("node.ring_refused", "epoch={} error=\"{}\"", adopted.epoch, ring.error().detail);
     return false;
@@ -51,7 +51,7 @@ std::vector<config::Member> Membership::hashstate() const {
 }
 
 Result<> Membership::set_hashstate(const config::NodeConfig& config, group::Node& groups) {
-  KR_CHECK(ring_of(config));
+  KR_CHECK(config::ring_of(config));
   KR_TRY(auto members, config::members(config));
   const auto own = std::ranges::find(members, runtime_.label, &config::Member::label);
   if (config.hashstate.empty() || own == members.end() || own->host != own_host())

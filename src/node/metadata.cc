@@ -50,9 +50,11 @@ Result<> Metadata::open() {
   port = std::make_unique<metadata::GroupPort>(*groups);
   client = std::make_unique<metadata::Client>(*port, shards, blocks, client_options());
   admittance = std::make_unique<Admittance>(Admittance::Deps{runtime_, *client, settings}, *store, is_filling_);
-  teams = std::make_unique<teams::Service>(teams::Service::Deps{*client, settings, blocks, runtime_.gate.get(),
-                                                                external_.backends.get(), config_.has_passthrough()},
-                                           *store);
+  const teams::OtherNodes other_nodes{nodes, [this](const std::string& label) { return liveness->up(label); }};
+  teams = std::make_unique<teams::Service>(
+      teams::Service::Deps{*client, settings, blocks, runtime_.gate.get(), external_.backends.get(),
+                           config_.has_passthrough(), other_nodes},
+      *store);
   return {};
 }
 
@@ -96,7 +98,7 @@ Result<void> Metadata::open_groups() {
   options.listen = &runtime_.own_address->listen();
   options.listen_port = config_.raft.port;
   options.folder = config_.metadata.path;
-  options.order = [hash = hash_of(config_)](std::span<const group::Member> members, std::string_view key) {
+  options.order = [hash = config::hash_of(config_)](std::span<const group::Member> members, std::string_view key) {
     return order_members(members, key, hash);
   };
   options.records_follow = true;  // Repair reports its shards
@@ -157,7 +159,8 @@ bool Metadata::references_lost() const {
 
 metadata::Pauses Metadata::pauses() const {
   metadata::Pauses paused = backup_state.pauses();
-  if (paused.deletion.empty()) paused.deletion = why_deletion_waits();
+  paused.awaits_gc_run = paused.deletion.empty() && is_deletion_paused_;
+  if (paused.awaits_gc_run) paused.deletion = why_deletion_waits();
   return paused;
 }
 
@@ -220,8 +223,19 @@ std::string Metadata::cluster_id() const {
   return cluster_id_;
 }
 
+// The constructor calls this before any member exists.
+peers::Nodes::Deps Metadata::transport(Runtime& runtime, Membership& membership) const {
+  return {.self = runtime.label,
+          .client = *runtime.client,
+          .members = [&membership] { return membership.members(); },
+          .admin = ways(runtime.config.admin.port),
+          .origin = ways(runtime.config.origin.port),
+          .build_index = membership.ring().addresses(runtime.config.build_index.port)};
+}
+
 ring::Addresses Metadata::ways(std::uint16_t service_port) const {
-  return [this, direct = membership_.ring().addresses(service_port)](const std::string& label) {
+  return [this, service_port](const std::string& label) {
+    const ring::Addresses direct = membership_.ring().addresses(service_port);
     auto address = direct(label);
     const std::string third = address ? groups->way(label) : std::string();
     if (auto way = third.empty() ? std::nullopt : direct(third)) {

@@ -15,6 +15,7 @@
 #include "src/node/metadata/group_port.h"
 #include "src/node/metadata/machine.h"
 #include "src/node/metadata/settings_follower.h"
+#include "src/node/peers/nodes.h"
 #include "src/node/teams/service.h"
 #include "src/node/tracker/batcher.h"
 #include "storage/kv/store.h"
@@ -40,7 +41,11 @@ class Metadata final : private metadata::state::Observer, private metadata::Clus
   using Refusal = std::function<void(const Error&)>;
 
   Metadata(Runtime& runtime, Membership& membership, ExternalServices& external, Refusal refuse)
-      : runtime_(runtime), membership_(membership), external_(external), refuse_(std::move(refuse)) {}
+      : nodes(transport(runtime, membership)),
+        runtime_(runtime),
+        membership_(membership),
+        external_(external),
+        refuse_(std::move(refuse)) {}
   ~Metadata() override { stop(); }
   Result<> open();
   /// `cluster` outlives the runtime's tasks.
@@ -61,6 +66,7 @@ class Metadata final : private metadata::state::Observer, private metadata::Clus
   /// Where to send a request for a node: to that node, or to a third one while the link is cut.
   ring::Addresses ways(std::uint16_t service_port) const;
 
+  const peers::Nodes nodes;
   metadata::SettingsFollower settings;
   bool started_empty = false;  // its store belonged to no cluster
   backup::LocalState backup_state;
@@ -79,6 +85,7 @@ class Metadata final : private metadata::state::Observer, private metadata::Clus
   std::unique_ptr<teams::Service> teams;
 
  private:
+  peers::Nodes::Deps transport(Runtime& runtime, Membership& membership) const;
   Result<> open_store();
   Result<> open_groups();
   metadata::ClientOptions client_options() const;

@@ -4,7 +4,7 @@
 
 #include "config/host.h"
 #include "consensus/group/system_state.h"
-#include "src/node/peers/await_settings.h"
+#include "src/node/access/await_settings.h"
 #include "src/node/health/outlook.h"
 #include "src/base/build_info.h"
 #include "src/base/events.h"
@@ -82,8 +82,8 @@ class Node::Impl {
         .port = *metadata->port,
         .client = *metadata->client,
         .leadership = jobs->led_shards,
-        .read = storage->manifest_reader(),
-        .await_setting = [this](std::string name) { return admin::wait_until_applied(servers->status(), std::move(name)); }},
+        .catalog = *storage->catalog,
+        .await_setting = [this](std::string name) { return access::wait_until_applied(metadata->nodes, *metadata->client, metadata->settings, std::move(name)); }},
         runtime->workers, *runtime->jobs_loop);
     return {};
   }

@@ -2,8 +2,8 @@
 
 #include "src/base/backoff.h"
 #include "src/base/log.h"
+#include "src/base/problem_kinds.h"
 #include "src/node/access/founding/administrator.h"
-#include "src/node/health/problems.h"
 #include "src/node/node.h"
 
 namespace kraken::node {
@@ -82,7 +82,7 @@ void Runtime::read_certificates() {
 
 void Runtime::set_peer_access(const config::NodeConfig& from) {
   checks_peers = from.p2p.access == "on";
-  if (!checks_peers) log::warn("access.open_peers", "what=\"{}\"", admin::kOpenPeers);
+  if (!checks_peers) log::warn("access.open_peers", "what=\"{}\"", kOpenPeersText);
 }
 
 void Runtime::reload(const config::NodeConfig& changed) {

@@ -42,7 +42,7 @@ class Runtime {
   std::atomic<bool> checks_peers{true};  // p2p.access
   std::unique_ptr<net::OwnAddress> own_address;
   std::unique_ptr<net::WorkerScope> watching;  // for the workers of parts that have no scope of their own
-  std::unique_ptr<http::Client> client;  // for other nodes
+  std::unique_ptr<http::Client> client;        // for other nodes
 
  private:
   Result<> check_identity() const;

@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "config/shared_secret.h"
+#include "src/base/human.h"
 #include "src/node/health/monitor.h"
 #include "src/registry/oci/answers.h"
 
@@ -38,25 +39,32 @@ Result<> Servers::open() {
       .importer = storage_.catalog->importer(),
       .images = {.store = storage_.content.get(), .aliases = storage_.registry_catalog.get()},
       .agents = swarm_.agents,
-      .ring = membership_.ring(),
-      .client = *runtime_.client,
-      .admin_addresses = metadata_.ways(config_.admin.port),
+      .nodes = metadata_.nodes,
+      .silence = [this](const std::string& label) { return metadata_.liveness->silence(label); },
       .runner = *jobs_.runner,
       .workers = runtime_.workers,
       .check_public = std::bind_front(&teams::PullSecrets::check_public, &metadata_.teams->pull_secrets)});
   pause_relay_ = std::make_unique<PauseRelay>(external_.backends ? external_.backends->pauses() : backend::Pauses(),
-                                              *runtime_.client, membership_.ring(), runtime_.label,
-                                              metadata_.ways(config_.origin.port), runtime_.loops->at(0).executor());
+                                              metadata_.nodes, runtime_.loops->at(0).executor());
   status_ = health_.status_deps(swarm_, agents_, outcomes_);
-  teams_ = std::make_unique<teams::Context>(*metadata_.teams, status_, *storage_.blobs, storage_.manifest_reader());
-  metadata_.teams->quotas.uploads_elsewhere = std::bind_front(teams::uploads_elsewhere, std::cref(status_),
-                                                              std::bind_front(&Liveness::up, metadata_.liveness.get()));
-  if (external_.backends)
-    external_.backends->secrets().borrow = std::bind_front(teams::borrow_secrets, std::cref(status_),
-                                                           std::bind_front(&Liveness::up, metadata_.liveness.get()));
+  teams_ = std::make_unique<teams::Context>(*metadata_.teams, metadata_.nodes, agents_, *storage_.blobs,
+                                            storage_.manifest_reader());
   make_servers();
   proxy_server_->count_into(outcomes_);
   return {};
+}
+
+admin::Fleet Servers::own_agents() const {
+  admin::Fleet fleet;
+  for (const tracker::Agents::Agent& agent : swarm_.agents.list())
+    fleet.agents.push_back({.name = agent.name,
+                            .address = agent.address,
+                            .identity = agent.identity,
+                            .policy = agent.health ? agent.health->policy : "",
+                            .port = agent.port,
+                            .heard_s = in_seconds(agent.heard),
+                            .can_encrypt = agent.health && agent.health->can_encrypt});
+  return fleet;
 }
 
 Result<> Servers::start_admin() {
@@ -102,7 +110,7 @@ void Servers::reload(const config::NodeConfig& config) {
 
 Result<Installer> Servers::installer() const {
   Installer out{.config = &config_};
-  for (const admin::StatusMember& member : membership_.status_members())
+  for (const peers::Member& member : membership_.members())
     if (!member.leaves) out.nodes.push_back(member.host);
   if (runtime_.certificates->server() != nullptr) {
     KR_TRY(const auto root, joining_->authority());

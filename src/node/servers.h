@@ -14,6 +14,7 @@
 #include "src/node/install.h"
 #include "src/node/mirrors.h"
 #include "src/node/pause_relay.h"
+#include "src/node/peers/agents.h"
 #include "src/node/preheat/routes.h"
 #include "src/node/servers/console/rates.h"
 #include "src/node/swarm.h"
@@ -45,6 +46,7 @@ class Servers {
 
  private:
   void make_servers();
+  admin::Fleet own_agents() const;
   void list_names(const config::NodeConfig& config);
   void add_admin_routes(http::Router& router);
   void add_role_routes(http::Router& router);
@@ -72,6 +74,10 @@ class Servers {
   std::unique_ptr<preheat::Service> preheat_;
   http::ClientOutcomes outcomes_;
   std::unique_ptr<PauseRelay> pause_relay_;
+  const peers::Agents agents_{{.nodes = metadata_.nodes,
+                               .client = *runtime_.client,
+                               .own = [this] { return own_agents(); },
+                               .finish_ends_plaintext = swarm_.encrypts_after_rollout()}};
   admin::StatusDeps status_;
   std::unique_ptr<teams::Context> teams_;
   std::unique_ptr<http::Server> admin_server_;

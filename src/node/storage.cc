@@ -48,7 +48,7 @@ Result<void> Storage::open() {
   if (!opened) return std::unexpected(std::move(opened).error());
   files = *std::move(opened);
 
-  peers = std::make_unique<blobs::HttpPeers>(*runtime_.client, metadata_.ways(config_.origin.port));
+  peers = std::make_unique<blobs::Peers>(metadata_.nodes);
   blobs::Options options;
   options.self = runtime_.label;
   options.max_replica = config_.hashring.max_replica;
@@ -85,7 +85,7 @@ Result<> Storage::open_catalog() {
   content = std::make_unique<content::Store>(metadata_.blocks, blobs->reader, *registry_catalog);
   hub_importer = std::make_unique<hub::Importer>(
       hub::Importer::Deps{external_.backends.get(), *metadata_.client, *blobs, *content, *catalog, *runtime_.pool,
-                          *runtime_.client, std::bind_front(&Storage::nodes_before, this)},
+                          metadata_.nodes, std::bind_front(&Storage::nodes_before, this)},
       runtime_.workers, runtime_.jobs_loop->executor());
   if (backends == nullptr) return {};
   backends->set_hub_catalog(*hub_importer);
@@ -114,13 +114,11 @@ Result<catalog::Policy> Storage::policy() {
   return rules;
 }
 
-std::vector<ring::Address> Storage::nodes_before(const Digest& key) const {
-  const ring::Addresses address_of = membership_.ring().addresses(config_.build_index.port);
-  std::vector<ring::Address> nodes;
+std::vector<std::string> Storage::nodes_before(const Digest& key) const {
+  std::vector<std::string> nodes;
   for (const std::string& label : membership_.ring().get()->order(key.shard_id())) {
     if (label == runtime_.label) break;
-    if (const auto address = address_of(label); address && metadata_.liveness->answers(label))
-      nodes.push_back(*address);
+    if (metadata_.liveness->answers(label)) nodes.push_back(label);
   }
   return nodes;
 }

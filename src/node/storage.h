@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "src/node/blobs/http_peers.h"
+#include "src/node/blobs/peers.h"
 #include "src/node/blobs/service.h"
 #include "src/node/blobs/upkeep/scrubber.h"
 #include "src/node/catalog/catalog.h"
@@ -32,7 +32,7 @@ class Storage {
   void bind_blobs() const;
 
   std::unique_ptr<blob::Store> files;
-  std::unique_ptr<blobs::HttpPeers> peers;
+  std::unique_ptr<blobs::Peers> peers;
   std::unique_ptr<blobs::Service> blobs;
   std::unique_ptr<proxy::ClusterBlobs> registry_blobs;
   std::unique_ptr<catalog::Catalog> catalog;
@@ -46,7 +46,7 @@ class Storage {
  private:
   Result<> open_catalog();
   Result<catalog::Policy> policy();
-  std::vector<ring::Address> nodes_before(const Digest& key) const;
+  std::vector<std::string> nodes_before(const Digest& key) const;
   std::string owner_of_blobs() const;
 
   Runtime& runtime_;

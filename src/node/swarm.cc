@@ -1,5 +1,6 @@
 #include "src/node/swarm.h"
 
+#include "src/api/uber.h"
 #include "src/base/backoff.h"
 #include "src/base/log.h"
 
@@ -29,7 +30,6 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
       encrypts_after_rollout_(config_.p2p.encryption == "auto" && runtime.gate != nullptr),
       membership_(membership),
       metadata_(metadata),
-      storage_(storage),
       scope_(runtime.workers, runtime.loops->next().executor()) {
   const config::NodeConfig& config = runtime.config;
   tracker::ClusterHolders::Options placement;
@@ -93,9 +93,9 @@ p2p::Encryption::Mode Swarm::encryption() const {
 net::Task<void> Swarm::learn_zones() {
   const auto ring = membership_.ring().get();
   for (const auto& member : ring->members()) {
-    const auto zone = co_await storage_.peers->zone(member.label);
-    if (zone && holders->set_zone(member.label, Zone::named(*zone)))
-      log::info("node.zone_learned", "label={} zone={}", member.label, *zone);
+    const auto context = co_await metadata_.nodes.call(member.label, api::kOrigin.peer_context());
+    if (context && holders->set_zone(member.label, Zone::named(context->zone)))
+      log::info("node.zone_learned", "label={} zone={}", member.label, context->zone);
   }
   co_return Result<>();
 }

@@ -39,7 +39,6 @@ struct Swarm {
   const bool encrypts_after_rollout_;
   Membership& membership_;
   Metadata& metadata_;
-  Storage& storage_;
   net::WorkerScope scope_;
 };
 

@@ -1,1 +1,1 @@
-kraken_directory(DEPS kraken_src_api)
+kraken_directory(DEPS kraken_src_api crypt)

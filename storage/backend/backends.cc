@@ -183,6 +183,8 @@ Backends Backends::make(const config::NodeConfig& config, http::Client& client, 
 
 void Backends::set_hub_catalog(HubCatalog& catalog) { hub_link_->catalog = &catalog; }
 
+const HubCatalog& Backends::hub_catalog() const { return *hub_link_->catalog.load(); }
+
 void Backends::set_mirrors(const std::vector<std::string>& addresses) {
   std::set<std::string> taken{config::kEveryRegistry};
   for (const Entry& entry : entries_) taken.insert(entry.hosts.begin(), entry.hosts.end());

@@ -105,6 +105,8 @@ class Backends {
   void set_mirrors(const std::vector<std::string>& addresses);
   /// `catalog` outlives every request to a hub. REQUIRES: made by `make`.
   void set_hub_catalog(HubCatalog& catalog);
+  /// REQUIRES: it has been set.
+  const HubCatalog& hub_catalog() const;
   LentSecrets& secrets() const { return *secrets_; }
   /// The upstream that decides who may read the repository. Null: the cluster's rules alone do.
   const Place* passthrough_of(const Repository& repository) const;

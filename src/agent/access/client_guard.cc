@@ -5,9 +5,9 @@
 #include "http/errors.h"
 #include "http/forwarded.h"
 #include "src/api/registry.h"
+#include "src/core/pattern_set.h"
 #include "src/net/deadline.h"
 #include "src/registry/auth/challenge.h"
-#include "src/registry/auth/pattern_set.h"
 #include "src/registry/oci/answers.h"
 #include "src/registry/oci/mirror_request.h"
 #include "src/registry/oci/rules.h"
@@ -38,7 +38,7 @@ net::Task<Refusal> keep_from_caches(Operation& operation) {
 
 /// What an approval allows. The agent knows no other permissions of its clients.
 void restrict_to_approval(Operation& operation, const std::vector<std::string>& listable_patterns = {}) {
-  access::PatternSet listable;
+  PatternSet listable;
   for (const std::string& pattern : listable_patterns) listable.add(pattern);
   operation.permits = [approved = operation.repository, listable = std::move(listable)](http::Verb verb,
                                                                                         std::string_view repository) {

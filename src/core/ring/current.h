@@ -24,7 +24,7 @@ namespace kraken::ring {
 struct Address {
   std::string host;  // a name or an address
   std::uint16_t port = 0;
-  bool by_way = false;  // of a third node, since the label's own is not reached from here (src/node/blobs/forward.h)
+  bool by_way = false;  // of a third node, since the label's own is not reached from here (src/node/peers/relay.h)
   friend bool operator==(const Address&, const Address&) = default;
 };
 

@@ -11,10 +11,10 @@
 #include "src/node/access/issuers.h"
 #include "src/node/access/passwords.h"
 #include "src/node/access/robots.h"
-#include "src/node/access/subject.h"
 #include "src/node/access/tokens.h"
 #include "src/registry/auth/challenge.h"
 #include "src/registry/auth/guesses.h"
+#include "src/registry/auth/subject.h"
 
 namespace kraken::access {
 

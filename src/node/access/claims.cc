@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "src/node/access/subject.h"
-#include "src/registry/auth/pattern_set.h"
+#include "src/core/pattern_set.h"
+#include "src/registry/auth/subject.h"
 
 namespace kraken::access {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "src/node/access/authenticator.h"
-#include "src/node/access/rules.h"
+#include "src/registry/auth/rules.h"
 
 namespace kraken::access {
 

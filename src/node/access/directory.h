@@ -10,9 +10,9 @@
 
 #include "config/access.h"
 #include "src/net/trust.h"
-#include "src/node/access/htpasswd.h"
-#include "src/node/access/rules.h"
 #include "src/node/metadata/settings.h"
+#include "src/registry/auth/htpasswd.h"
+#include "src/registry/auth/rules.h"
 
 namespace kraken::access {
 

@@ -14,7 +14,7 @@
 #include "src/core/json_text.h"
 #include "src/net/deadline.h"
 #include "src/node/access/claims.h"
-#include "src/node/access/subject.h"
+#include "src/registry/auth/subject.h"
 
 namespace kraken::access {
 namespace {

@@ -12,7 +12,7 @@
 #include "src/net/file_pool.h"
 #include "src/net/single_flight.h"
 #include "src/net/task.h"
-#include "src/node/access/htpasswd.h"
+#include "src/registry/auth/htpasswd.h"
 
 namespace kraken::access {
 

@@ -5,7 +5,7 @@
 #include <mutex>
 
 #include "src/api/messages/robot.h"
-#include "src/node/access/rules.h"
+#include "src/registry/auth/rules.h"
 
 namespace kraken::access {
 

@@ -29,7 +29,7 @@ net::Task<> BackendImages::resolve_manifest(ManifestRecord& manifest, std::vecto
   ++job_.progress.items;
   bool is_whole = true;
   for (const Digest& digest : manifest.blobs()) {
-    KR_CO_TRY(const auto own, co_await job_.metadata.get_blob_in(manifest.repository, digest));
+    KR_CO_TRY(const auto own, co_await job_.metadata.blobs.get_in(manifest.repository, digest));
     Result<std::uint64_t> size = own.readable() ? own.row->size : 0;
     if (!own.readable()) size = co_await find_in_backend(manifest.repository, digest);
     if (size) {

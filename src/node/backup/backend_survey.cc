@@ -2,8 +2,9 @@
 
 #include "src/core/manifest.h"
 #include "src/node/backup/stream.h"
-#include "src/node/blobs/backends/backend_names.h"
-#include "src/node/metadata/catalog.h"
+#include "src/node/catalog/backends/backend_importer.h"
+#include "src/node/catalog/backends/backend_names.h"
+#include "src/node/catalog/lookup.h"
 #include "src/node/metadata/image.h"
 #include "src/node/metadata/settings.h"
 #include "storage/backend/backends.h"
@@ -11,7 +12,7 @@
 namespace kraken::backup {
 namespace {
 
-using metadata::Intent;
+using catalog::Intent;
 
 constexpr std::size_t kNamesPerPage = 1000, kRepositoriesPerPage = 100;
 constexpr std::size_t kRepositoriesAtOnce = 4, kImportsAtOnce = 8;
@@ -28,7 +29,7 @@ class Surveyor {
   net::Task<> run() {
     job_.progress = {.phase = "listing " + place_.title()};
     for (std::string after;;) {
-      KR_CO_TRY(auto names, co_await blobs::repositories_in(place_, after, kRepositoriesPerPage));
+      KR_CO_TRY(auto names, co_await catalog::repositories_in(place_, after, kRepositoriesPerPage));
       KR_CO_CHECK(co_await for_each_item(names, kRepositoriesAtOnce,
                                          [this](const std::string& name) { return visit_repository(name); }));
       if (names.size() < kRepositoriesPerPage) break;
@@ -81,16 +82,16 @@ class Surveyor {
   net::Task<> visit_tag(Repository repository, std::string name) {
     const auto tag = TagName::parse(name);
     if (!tag || job_.cluster.backends->for_tag(repository, *tag) != &place_) co_return Result<>();
-    KR_CO_TRY(auto found, co_await client_.get_tag(repository, *tag));
+    KR_CO_TRY(auto found, co_await client_.tags.get(repository, *tag));
     if (found.tombstone || (found.row && !found.row->provenance.is_imported())) {
       // Write-back does this too, but may not have run yet.
       if (found.tombstone || found.row->provenance.time_ms / 1000 + kRecentSeconds > unix_now()) {
-        const auto imported = co_await client_.options().importer->history({repository, *tag});
+        const auto imported = co_await job_.cluster.catalog.importer()->history({repository, *tag});
         if (!imported && imported.error().code == Code::kCancelled) co_return imported;
       }
       co_return Result<>();
     }
-    KR_CO_TRY(found, co_await client_.options().importer->tag(repository, *tag, found, Intent::kChange));
+    KR_CO_TRY(found, co_await job_.cluster.catalog.importer()->tag(repository, *tag, found, Intent::kChange));
     if (!found.row) co_return Result<>();
     const Digest digest = found.row->digest;
     if (found.row->revision != 0) co_return co_await import_image(repository, digest);
@@ -103,7 +104,7 @@ class Surveyor {
   net::Task<> visit_link(Repository repository, std::string hex) {
     const auto digest = Digest::from_hex(hex);
     if (!digest) co_return Result<>();
-    KR_CO_TRY(const auto known, co_await client_.get_manifest(repository, *digest));
+    KR_CO_TRY(const auto known, co_await client_.manifests.get(repository, *digest));
     if (known.tombstone || (known.row && !known.row->push.is_import())) co_return Result<>();
     if (!known.row) {  // a file system keeps the directory of a deleted link
       KR_CO_TRY(const bool is_linked, co_await place_.has(place_.layout.manifest_link(repository, *digest)));
@@ -113,9 +114,10 @@ class Surveyor {
   }
 
   net::Task<> import_image(Repository repository, Digest digest) {
-    KR_CO_TRY(const auto found, co_await metadata::find_manifest(client_, repository, digest, Intent::kChange, true));
+    KR_CO_TRY(const auto found,
+              co_await catalog::find_manifest(job_.cluster.catalog, repository, digest, Intent::kChange, true));
     if (found.row && Manifest::is_index_type(found.row->media_type))
-      KR_CO_CHECK(co_await metadata::parts_of(client_, repository, digest));
+      KR_CO_CHECK(co_await catalog::parts_of(job_.cluster.catalog, repository, digest));
     co_return Result<>();
   }
 

@@ -1,7 +1,8 @@
 #include "src/node/backup/catalog_writer.h"
 
 #include "src/core/manifest.h"
-#include "src/node/metadata/catalog.h"
+#include "src/node/catalog/lookup.h"
+#include "src/node/catalog/policy.h"
 #include "src/node/metadata/image.h"
 #include "src/node/metadata/tag_history.h"
 
@@ -41,10 +42,10 @@ net::Task<> CatalogWriter::finish() {
   co_return Result<>();
 }
 
-metadata::TagTasks CatalogWriter::tasks_for(metadata::Change change, std::vector<TagName> named, bool is_cached) const {
+metadata::TagTasks CatalogWriter::tasks_for(catalog::Change change, std::vector<TagName> named, bool is_cached) const {
   if (is_recovery_ || is_cached) return {};
-  metadata::TagTasks tasks = job_.metadata.tasks_of(change.repository, named);
-  tasks.replicate_to = job_.metadata.remotes_of(change);
+  metadata::TagTasks tasks = job_.cluster.catalog.tasks_of(change.repository, named);
+  tasks.replicate_to = job_.cluster.catalog.remotes_of(change);
   std::erase_if(tasks.replicate_to, [](const std::string& target) { return target.starts_with(state::kNotified); });
   return tasks;
 }
@@ -59,7 +60,7 @@ net::Task<> CatalogWriter::put_name(Repository repository, Digest manifest, std:
 
 net::Task<> CatalogWriter::write_manifest(const ManifestRecord& record) {
   if (record.deleted) co_return co_await put_tombstone(record);
-  KR_CO_TRY(const auto found, co_await job_.metadata.get_manifest(record.repository, record.digest));
+  KR_CO_TRY(const auto found, co_await job_.metadata.manifests.get(record.repository, record.digest));
   if (found.tombstone && is_deleted_here(found.tombstone->provenance.time_ms)) co_return Result<>();
   // A row that was read from a backend in the meantime lacks the push time, and perhaps the layers.
   const bool is_weaker =
@@ -117,7 +118,7 @@ net::Task<> CatalogWriter::put_tombstone(const ManifestRecord& record) {
               co_await client.propose(state::PutTombstone{record.repository, std::nullopt, record.digest,
                                                           provenance_of(record), record.media_type, record.subject}));
     if (outcome.done()) break;
-    KR_CO_TRY(const auto found, co_await client.get_manifest(record.repository, record.digest));
+    KR_CO_TRY(const auto found, co_await client.manifests.get(record.repository, record.digest));
     if (!found.row || !found.row->provenance.is_imported()) break;
     // As a replicated delete, it loses against a push that arrives meanwhile.
     const state::DeleteManifest deletion{.repository = record.repository,
@@ -130,14 +131,14 @@ net::Task<> CatalogWriter::put_tombstone(const ManifestRecord& record) {
     KR_CO_CHECK(
         co_await client.propose(state::ClearTombstone{record.repository, std::nullopt, record.digest, deleted.index}));
   }
-  if (!outcome.done() || client.backing(record.repository, std::nullopt).hides) co_return Result<>();
+  if (!outcome.done() || job_.cluster.catalog.backing(record.repository, std::nullopt).hides) co_return Result<>();
   state::TaskRow expiry;
   expiry.kind = state::TaskKind::kForgetVersion;
   expiry.repository = record.repository;
   expiry.manifest = record.digest;
   expiry.tag_revision = outcome.index;
-  co_return co_await client.add_task(client.shards().of(record.repository), std::move(expiry),
-                                     state::kDeletedVersionKeep);
+  co_return co_await client.tasks.add(client.shards().of(record.repository), std::move(expiry),
+                                      state::kDeletedVersionKeep);
 }
 
 net::Task<> CatalogWriter::report_conflict(const TagRecord& record, std::string why) {
@@ -151,8 +152,8 @@ net::Task<> CatalogWriter::write_tag(const TagRecord& record) {
   if (is_recovery_ && !record.cached) co_return co_await recover_tag(record);
   // A tag that will be written back must not replace one that only the backend has.
   auto lookup = record.cached
-                    ? job_.metadata.get_tag(record.repository, record.tag)
-                    : metadata::find_tag(job_.metadata, record.repository, record.tag, metadata::Intent::kChange);
+                    ? job_.metadata.tags.get(record.repository, record.tag)
+                    : catalog::find_tag(job_.cluster.catalog, record.repository, record.tag, catalog::Intent::kChange);
   KR_CO_TRY(const auto found, co_await std::move(lookup));
   if (record.cached && (found.row || found.tombstone)) co_return Result<>();
   co_return co_await write_value(record, found.row);
@@ -198,7 +199,7 @@ net::Task<> CatalogWriter::write_value(const TagRecord& record, std::optional<me
                                             (is_restored && current->move.change.time_ms < record.moved_ms));
     if (!is_weaker) {
       if (!job_.request.overwrite) co_return co_await report_conflict(record, "now points to " + current->digest.str());
-      if (job_.metadata.protection(record.repository, record.tag).from_overwrite)
+      if (job_.cluster.catalog.protection(record.repository, record.tag).from_overwrite)
         co_return co_await report_conflict(record, "is protected");
       ++overwritten;
     }
@@ -259,7 +260,7 @@ net::Task<> CatalogWriter::put_tombstone(const TagRecord& record) {
     KR_CO_TRY(const auto outcome, co_await client.propose(state::PutTombstone{record.repository, record.tag,
                                                                               *record.digest, provenance_of(record)}));
     if (outcome.done()) break;
-    KR_CO_TRY(const auto found, co_await client.get_tag(record.repository, record.tag));
+    KR_CO_TRY(const auto found, co_await client.tags.get(record.repository, record.tag));
     if (!found.row || !found.row->provenance.is_imported()) break;
     const state::DeleteTag deletion{.repository = record.repository,
                                     .tag = record.tag,

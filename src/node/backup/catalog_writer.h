@@ -1,8 +1,10 @@
 #pragma once
-// Writes a backup's manifests and tags through the log, in the order of a push. Sends no webhooks.
+// Writes a backup's manifests and tags through the log, in the order of a push. It skips quotas, write-through and
+// webhooks, and takes protection, write-back and remotes from the catalog.
 // Threads: the job's loop.
 
 #include "src/node/backup/job.h"
+#include "src/node/catalog/policy.h"
 
 namespace kraken::backup {
 
@@ -36,7 +38,7 @@ class CatalogWriter {
   net::Task<> put_tombstone(const TagRecord& record);
   net::Task<> put_name(Repository repository, Digest manifest, std::vector<TagName> named, std::string sha512);
   net::Task<> report_conflict(const TagRecord& record, std::string why);
-  metadata::TagTasks tasks_for(metadata::Change change, std::vector<TagName> named, bool is_cached) const;
+  metadata::TagTasks tasks_for(catalog::Change change, std::vector<TagName> named, bool is_cached) const;
 
   Job& job_;
   const bool is_recovery_;

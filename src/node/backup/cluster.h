@@ -7,6 +7,7 @@
 #include "src/api/messages/fleet.h"
 #include "src/net/task.h"
 #include "src/node/backup/records.h"
+#include "src/node/catalog/catalog.h"
 #include "src/registry/content/store.h"
 
 namespace kraken {
@@ -33,6 +34,7 @@ struct Cluster {
   std::string label;  // of this node
   std::string name;   // in its certificates
   metadata::Client& metadata;
+  catalog::Catalog& catalog;
   group::Node& groups;
   const kv::Store& store;
   blobs::Service& blobs;

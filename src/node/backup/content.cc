@@ -24,10 +24,10 @@ bool serves(const group::Node& groups, ShardId shard) {
 net::Task<Part> export_remote(Job& job, std::string label, ShardId shard, Rows which) {
   auto request = api::kBackup.export_shard({shard.value(), std::to_underlying(which)});
   KR_CO_TRY(auto response, co_await job.cluster.nodes.open(std::move(label), std::move(request)));
-  co_return co_await spool(job, stream_of(std::move(response)));
+  co_return co_await spool(job, reader_of(std::move(response)));
 }
 
-net::Task<Stream> download_blob(const backend::Place& place, Digest digest) {
+net::Task<http::BodyReader> download_blob(const backend::Place& place, Digest digest) {
   KR_CO_TRY(auto download, co_await place.backend->open(place.layout.blob("", digest), 0));
   co_return reader_of(std::move(download));
 }
@@ -96,7 +96,7 @@ net::Task<Parts> export_shards(Job& job, Rows which, Parts parts) {
   co_return parts;
 }
 
-net::Task<Stream> read_blob(Job& job, Digest digest) {
+net::Task<http::BodyReader> read_blob(Job& job, Digest digest) {
   KR_CO_TRY(const content::Checked blob, job.cluster.content.check(content::Permit::for_backup(), digest));
   KR_CO_TRY(const auto row, co_await job.cluster.blobs.reader.record(blob));
   std::string why = "no node has it";
@@ -119,7 +119,7 @@ net::Task<Stream> read_blob(Job& job, Digest digest) {
   co_return fail(Code::kUnavailable, "{}", why);
 }
 
-net::Task<Stream> read_blob(Job& job, const BlobRecord& blob) {
+net::Task<http::BodyReader> read_blob(Job& job, const BlobRecord& blob) {
   auto opened = co_await read_blob(job, blob.digest);
   if (!opened && opened.error().code == Code::kNotFound && !blob.evicted) co_return opened;  // collected since
   std::set<const backend::Place*> tried{nullptr};
@@ -133,7 +133,7 @@ net::Task<Stream> read_blob(Job& job, const BlobRecord& blob) {
   co_return opened;
 }
 
-net::Task<> upload_blob(Job& job, Stream content, blobs::UploadHints hints) {
+net::Task<> upload_blob(Job& job, http::BodyReader content, blobs::UploadHints hints) {
   blobs::Service& blobs = job.cluster.blobs;
   KR_CO_TRY(const UploadId id, co_await blobs.uploads.start_upload(hints));
   UploadBody body{.reader = std::move(content), .left = *hints.bytes};
@@ -149,7 +149,7 @@ net::Task<> upload_blob(Job& job, Stream content, blobs::UploadHints hints) {
   co_return std::unexpected(appended ? committed.error() : appended.error());
 }
 
-Stream stream_of(http::ClientResponse response) {
+http::BodyReader reader_of(http::ClientResponse response) {
   const auto shared = std::make_shared<http::ClientResponse>(std::move(response));
   return [shared](std::span<char> into) { return shared->read(into); };
 }

@@ -17,12 +17,12 @@ net::Task<> export_anywhere(Job& job, metadata::ShardId shard, Rows which, Part&
 net::Task<Parts> export_shards(Job& job, Rows which, Parts parts = {});
 
 /// From a node, or else straight from a backend: an evicted blob stays evicted. kNotFound: it has no record.
-net::Task<Stream> read_blob(Job& job, Digest digest);
+net::Task<http::BodyReader> read_blob(Job& job, Digest digest);
 /// The same, or else from the backend of one of its repositories.
-net::Task<Stream> read_blob(Job& job, const BlobRecord& blob);
+net::Task<http::BodyReader> read_blob(Job& job, const BlobRecord& blob);
 /// Pushes a blob as a client would. REQUIRES: `hints` has its digest and size.
-net::Task<> upload_blob(Job& job, Stream content, blobs::UploadHints hints);
+net::Task<> upload_blob(Job& job, http::BodyReader content, blobs::UploadHints hints);
 
-Stream stream_of(http::ClientResponse response);
+http::BodyReader reader_of(http::ClientResponse response);
 
 }  // namespace kraken::backup

@@ -19,7 +19,7 @@ net::Task<std::string> CopyChecker::ask(std::string label, Digest digest, std::u
 
 net::Task<bool> CopyChecker::is_corrupt(Digest digest) {
   if (job_.request.no_hash) co_return false;
-  KR_CO_TRY(const auto record, co_await job_.metadata.get_blob(digest));
+  KR_CO_TRY(const auto record, co_await job_.metadata.blobs.get(digest));
   if (!record.readable()) co_return false;
   bool has_intact = false, has_corrupt = false;
   for (const metadata::Holder& holder : record.row->holders) {

@@ -28,7 +28,7 @@ struct TestPulls {
     const char* const name = route.action == api::kReadManifest ? "reference" : "digest";
     const api::Request call = api::request_for(route, {{"name", repository.str()}, {name, digest.str()}});
     KR_CO_TRY(auto response, co_await get(job.cluster.config.proxy.port, call));
-    co_return co_await consume(job, verified(job, stream_of(std::move(response)), digest, UINT64_MAX));
+    co_return co_await consume(job, verified(job, reader_of(std::move(response)), digest, UINT64_MAX));
   }
 
   net::Task<> pull_manifest(const ManifestRecord& manifest, std::set<Digest>& in_batch) {

@@ -123,9 +123,9 @@ net::Task<bool> Location::is_inherited() const {
 
 net::Task<Json> Location::read_json(std::string key) const {
   constexpr std::size_t kBytesMax = 16 << 20;
-  KR_CO_TRY(Stream stream, co_await store_->open(key));
+  KR_CO_TRY(http::BodyReader reader, co_await store_->open(key));
   std::string text;
-  KR_CO_CHECK(co_await consume(*job_, std::move(stream), [&](std::string_view chunk) {
+  KR_CO_CHECK(co_await consume(*job_, std::move(reader), [&](std::string_view chunk) {
     return text.append(chunk).size() > kBytesMax ? fail(Code::kCorrupt, "{} is too large", key) : Result<>();
   }));
   Json json = parse_json(text);
@@ -206,8 +206,8 @@ net::Task<Set> Location::select() const {
 }
 
 net::Task<Part> Location::read_part(std::string id, PartInfo info) const {
-  KR_CO_TRY(Stream stream, co_await store_->open(set_key(id, info.name)));
-  co_return co_await spool(*job_, verified(*job_, std::move(stream), info.digest, info.size));
+  KR_CO_TRY(http::BodyReader reader, co_await store_->open(set_key(id, info.name)));
+  co_return co_await spool(*job_, verified(*job_, std::move(reader), info.digest, info.size));
 }
 
 net::Task<Contents> Location::load(const Set& set, std::string prefix) const {
@@ -249,7 +249,7 @@ net::Task<> Location::begin_set(std::string id) const {
 
 net::Task<PartInfo> Location::write_part(std::string key, Part part) const {
   KR_CO_TRY(const Digest digest, co_await job_->pool.run([&] { return part->digest(); }));
-  KR_CO_CHECK(co_await store_->write(key, stream_of(*job_, part), digest, part->size()));
+  KR_CO_CHECK(co_await store_->write(key, reader_of(*job_, part), digest, part->size()));
   co_return PartInfo{.name = key.substr(key.rfind('/') + 1), .digest = digest, .size = part->size()};
 }
 

@@ -17,7 +17,7 @@ net::Task<bool> is_older(Job& job, const backend::Place& place, const TagValues&
     if (has_arrived) co_return false;
   }
   if (was_pending) co_return true;
-  KR_CO_TRY(const auto image, co_await job.metadata.get_manifest(name.repository, *there));
+  KR_CO_TRY(const auto image, co_await job.metadata.manifests.get(name.repository, *there));
   const auto& known = image.row ? image.row : image.tombstone;
   co_return known && known->provenance.origin == metadata::Origin::kRestored;
 }
@@ -25,7 +25,7 @@ net::Task<bool> is_older(Job& job, const backend::Place& place, const TagValues&
 }  // namespace
 
 std::optional<Newer> newer_by_version(const TagValues& tag, std::uint64_t own,
-                                      const std::optional<blobs::BackendVersion>& version, bool backend_deletes) {
+                                      const std::optional<catalog::BackendVersion>& version, bool backend_deletes) {
   const bool is_later = version && version->number > own;
   // A backend that takes no deletes keeps the tag.
   if (is_later && version->is_delete && (!tag.there || (!backend_deletes && tag.there == version->digest)))
@@ -40,7 +40,7 @@ std::optional<Newer> newer_by_version(const TagValues& tag, std::uint64_t own,
 net::Task<Newer> newer_value(Job& job, const backend::Place& place, TagValues tag, bool had_versions) {
   if (tag.are_equal() && (place.deletes || tag.restored.tombstone)) co_return Newer::kNeither;
 
-  const blobs::BackendVersions versions(*job.cluster.backends, job.metadata);
+  const catalog::BackendVersions versions(*job.cluster.backends, job.cluster.catalog);
   KR_CO_TRY(const auto version, co_await versions.read(tag.name.repository, tag.name.tag));
   KR_CO_TRY(const auto history, co_await metadata::recorded_history(job.metadata, tag.name));
   const std::uint64_t own = history.events.empty() ? tag.restored.provenance.time_ms : history.version();

@@ -4,6 +4,7 @@
 
 #include "src/core/manifest.h"
 #include "src/node/backup/content.h"
+#include "src/node/catalog/lookup.h"
 #include "src/node/metadata/client_ask.h"
 #include "src/node/metadata/image.h"
 #include "src/node/upkeep/cache_pins.h"
@@ -20,15 +21,15 @@ net::Task<> complete_image(Job& job, std::string pin) {
   const metadata::state::GetReferrersCached query{name.repository, *root};
   KR_CO_TRY(const auto known, co_await ask(client, client.shards().of(name.repository), query, metadata::Read::kLocal));
   if (!known.is_cached) {
-    KR_CO_CHECK(co_await metadata::parts_of(client, name.repository, *root));
+    KR_CO_CHECK(co_await catalog::parts_of(job.cluster.catalog, name.repository, *root));
     // Some upstreams never list signatures, and that must not make every backup partial.
-    const auto imported = co_await tasks::import_pinned(client, name.repository, *root);
+    const auto imported = co_await tasks::import_pinned(job.cluster.catalog, name.repository, *root);
     if (!imported && imported.error().code == Code::kCancelled) co_return imported;
     if (!imported)
       KR_CO_CHECK(co_await job.note(
           fmt::format("{} is saved with only the signatures that the cluster has: {}", pin, imported.error().detail)));
   }
-  co_return co_await tasks::fetch_pinned(client, name.repository, *root);
+  co_return co_await tasks::fetch_pinned(job.cluster.catalog, name.repository, *root);
 }
 
 net::Task<> complete_or_list(Job& job, std::string pin, std::vector<std::string>& incomplete) {
@@ -84,7 +85,7 @@ void PinnedImages::filter(Records& records) const {
 
 net::Task<std::vector<std::string>> complete_pins(Job& job) {
   std::vector<std::string> incomplete;
-  if (job.metadata.options().importer == nullptr) co_return incomplete;
+  if (job.cluster.catalog.importer() == nullptr) co_return incomplete;
   job.progress = {.phase = "completing pinned images"};
   KR_CO_TRY(const auto pins, co_await tasks::list_pins(job.metadata));
   std::vector<std::string> names(pins.begin(), pins.end());

@@ -25,8 +25,8 @@ net::Task<DigestSet> identities_in(Job& job, Part index) {
 }
 
 net::Task<Part> read_link_index(Job& job, Store& store) {
-  KR_CO_TRY(Stream stream, co_await store.open(kLinkIndexKey));
-  KR_CO_TRY(Part index, co_await spool(job, std::move(stream)));
+  KR_CO_TRY(http::BodyReader reader, co_await store.open(kLinkIndexKey));
+  KR_CO_TRY(Part index, co_await spool(job, std::move(reader)));
   KR_CO_CHECK(co_await identities_in(job, index));
   co_return index;
 }

@@ -104,7 +104,7 @@ class Refill {
     co_return done.has_value();
   }
 
-  net::Task<> upload(const Needed& blob, Stream content, std::uint64_t size) {
+  net::Task<> upload(const Needed& blob, http::BodyReader content, std::uint64_t size) {
     return upload_blob(job_, std::move(content),
                        {.digest = blob.digest, .bytes = size, .repository = blob.repository, .is_kept = blob.is_kept});
   }
@@ -125,15 +125,15 @@ class Refill {
     const auto size = co_await location->store().size(blob_key(blob.digest));
     if (!size && size.error().code != Code::kNotFound) backup_ = nullptr;  // or every blob would wait for it in turn
     if (!size) co_return std::unexpected(size.error());
-    KR_CO_TRY(Stream stream, co_await location->store().open(blob_key(blob.digest)));
-    co_return co_await upload(blob, std::move(stream), *size);
+    KR_CO_TRY(http::BodyReader reader, co_await location->store().open(blob_key(blob.digest)));
+    co_return co_await upload(blob, std::move(reader), *size);
   }
 
   net::Task<> from_agent(const Needed& blob, const AgentAddress& agent) {
     KR_CO_TRY(auto response,
               co_await peers::open_at_agent(job_.cluster.internal, agent, api::kAgentApi.get_cached({blob.digest})));
     const std::uint64_t size = response.content_length.value_or(0);
-    co_return co_await upload(blob, stream_of(std::move(response)), size);
+    co_return co_await upload(blob, reader_of(std::move(response)), size);
   }
 
   net::Task<> ask_agents() {
@@ -190,7 +190,7 @@ class Refill {
 
 /// Adds the manifest's references again. One that is added just after a delete is swept like an abandoned push's.
 net::Task<> rebuild_references(Job& job, const ManifestRecord& manifest, bool& is_complete) {
-  KR_CO_TRY(const auto found, co_await job.metadata.get_manifest(manifest.repository, manifest.digest));
+  KR_CO_TRY(const auto found, co_await job.metadata.manifests.get(manifest.repository, manifest.digest));
   if (!found.row) co_return Result<>();
   for (const Digest& digest : manifest.blobs()) {
     KR_CO_TRY(const auto outcome, co_await job.metadata.propose(

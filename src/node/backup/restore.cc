@@ -26,7 +26,7 @@ net::Task<bool> is_unused(metadata::Client& client) {
   metadata::RepositoriesPage page;
   do {
     KR_CO_TRY(page,
-              co_await client.list_repositories(page.more ? page.repositories.back().str() : "", state::kPageMax));
+              co_await client.tags.list_repositories(page.more ? page.repositories.back().str() : "", state::kPageMax));
     for (const Repository& repository : page.repositories) {
       if (repository.str().starts_with("kraken/")) continue;
       for (auto pages = tag_pages(client, repository); pages.has_next();) {
@@ -373,8 +373,8 @@ class Restore {
         .digest = blob.digest, .bytes = blob.size, .repository = first_reader(blob), .is_kept = blob.kept};
     if (blob.piece_length != 0 && blob.piece_length % PieceSummer::kUnitBytes == 0)
       hints.piece_length = blob.piece_length;
-    KR_CO_TRY(Stream stream, co_await location_.store().open(blob_key(blob.digest)));
-    co_return co_await upload_blob(job_, std::move(stream), std::move(hints));
+    KR_CO_TRY(http::BodyReader reader, co_await location_.store().open(blob_key(blob.digest)));
+    co_return co_await upload_blob(job_, std::move(reader), std::move(hints));
   }
 
   net::Task<> restore_blob(const BlobRecord& blob) {
@@ -389,11 +389,12 @@ class Restore {
     if (request_.dry_run) co_return Result<>();
     restored_.insert(blob.digest);
     for (const Repository& repository : blob.repositories)
-      if (is_present || repository != first_reader(blob)) KR_CO_CHECK(co_await client_.mount(repository, blob.digest));
+      if (is_present || repository != first_reader(blob))
+        KR_CO_CHECK(co_await client_.blobs.mount(repository, blob.digest));
     for (const Repository& repository : blob.deleted_from)
       if (recovery_)
         KR_CO_CHECK(co_await client_.propose(state::DeleteIn{blob.digest, repository, client_.options().grace}));
-    if (blob.kept) KR_CO_CHECK(co_await client_.arrive(blob.digest, client_.new_mark(), std::nullopt, true));
+    if (blob.kept) KR_CO_CHECK(co_await client_.blobs.arrive(blob.digest, client_.new_mark(), std::nullopt, true));
     if (blob.cached && !is_present)
       KR_CO_CHECK(co_await client_.propose(state::Backed{blob.digest, std::string(state::kCacheMarker)}));
     co_return co_await reconnect_backends(blob);
@@ -416,7 +417,7 @@ class Restore {
   }
 
   net::Task<> find_in_backend(const BlobRecord& blob, const backend::Place& place) {
-    KR_CO_TRY(const auto own, co_await client_.get_blob(blob.digest));
+    KR_CO_TRY(const auto own, co_await client_.blobs.get(blob.digest));
     if (own.row && std::ranges::binary_search(own.row->backends, place.name)) co_return Result<>();
     if (place.has_shadow) co_return fail(Code::kNotFound, "a read proves nothing about the shadow");
     const std::string key = place.layout.blob("", blob.digest);
@@ -430,8 +431,8 @@ class Restore {
   net::Task<> restore_alias(const AliasRecord& alias) {
     if (!restored_.contains(alias.content)) co_return Result<>();
     Sha512 hash;
-    KR_CO_TRY(Stream stream, co_await read_blob(job_, alias.content));
-    KR_CO_CHECK(co_await consume(job_, std::move(stream), [&](std::string_view chunk) {
+    KR_CO_TRY(http::BodyReader reader, co_await read_blob(job_, alias.content));
+    KR_CO_CHECK(co_await consume(job_, std::move(reader), [&](std::string_view chunk) {
       hash.update(chunk);
       return Result<>();
     }));

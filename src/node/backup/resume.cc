@@ -2,8 +2,8 @@
 #include "src/node/backup/newer_value.h"
 #include "src/node/backup/operations.h"
 #include "src/node/backup/succession.h"
-#include "src/node/blobs/backends/backend_versions.h"
-#include "src/node/metadata/catalog.h"
+#include "src/node/catalog/backends/backend_versions.h"
+#include "src/node/catalog/lookup.h"
 #include "src/node/metadata/client_ask.h"
 #include "src/node/replication/comparison.h"
 #include "storage/backend/backends.h"
@@ -89,14 +89,14 @@ class Reconciliation {
     task.tag = std::move(tag);
     task.manifest = manifest;
     task.tag_revision = revision;
-    co_return co_await client_.add_task(client_.shards().of(repository), std::move(task));
+    co_return co_await client_.tasks.add(client_.shards().of(repository), std::move(task));
   }
 
   /// Only a Kraken cluster can tell an old delete from a later push.
   net::Task<> replicate_delete(remotes::Value value, std::uint64_t revision) {
     const remotes::Replication& replication = job_.cluster.replication;
-    for (const std::string& name :
-         client_.remotes_of({.repository = value.repository, .reference = value.reference(), .is_delete = true})) {
+    for (const std::string& name : job_.cluster.catalog.remotes_of(
+             {.repository = value.repository, .reference = value.reference(), .is_delete = true})) {
       const remotes::Remote* const remote = replication.remote(name);
       if (writes_ && remote != nullptr && !remote->cluster().empty())
         KR_CO_CHECK(co_await replication.add_task(name, value, revision));
@@ -105,7 +105,7 @@ class Reconciliation {
   }
 
   net::Task<> revive_manifest(Repository repository, Digest digest) {
-    KR_CO_TRY(const auto found, co_await client_.get_manifest(repository, digest));
+    KR_CO_TRY(const auto found, co_await client_.manifests.get(repository, digest));
     if (writes_ && found.tombstone)
       KR_CO_CHECK(
           co_await client_.propose(state::ClearTombstone{repository, std::nullopt, digest, found.tombstone->revision}));
@@ -115,7 +115,7 @@ class Reconciliation {
   net::Task<> reconcile_manifest(const ManifestRecord& record) {
     const backend::Place* const place = backends_ == nullptr ? nullptr : backends_->for_blobs(record.repository.str());
     if (place != nullptr && place->is_written) {
-      const blobs::BackendVersions versions(*backends_, client_);
+      const catalog::BackendVersions versions(*backends_, job_.cluster.catalog);
       KR_CO_TRY(const auto last_delete, co_await versions.read(record.repository, {}, record.digest));
       const bool has_later_delete = last_delete && last_delete->number >= record.time_ms;
       bool needs_task = !record.deleted;
@@ -172,7 +172,7 @@ class Reconciliation {
   }
 
   net::Task<> follow_delete(const TagRecord& record, state::TagRow row, const backend::Place& place) {
-    if (client_.protection(record.repository, record.tag).from_delete)
+    if (job_.cluster.catalog.protection(record.repository, record.tag).from_delete)
       co_return co_await report(record.name(), place.title(), "", "it is protected, so it stays here");
     const state::DeleteTag deletion{.repository = record.repository,
                                     .tag = record.tag,
@@ -201,12 +201,12 @@ class Reconciliation {
 
   /// Without a row, the tag is read from the backend.
   net::Task<> follow_backend(const TagRecord& record, state::TagRow row, const backend::Place& place, Digest there) {
-    if (!row.tombstone && client_.protection(record.repository, record.tag).from_overwrite)
+    if (!row.tombstone && job_.cluster.catalog.protection(record.repository, record.tag).from_overwrite)
       co_return co_await report(record.name(), place.title(), there.str(), "it is protected, so both values stay");
     if (writes_) {
       KR_CO_CHECK(co_await revive_manifest(record.repository, there));
-      KR_CO_TRY(const auto image,
-                co_await metadata::find_manifest(client_, record.repository, there, metadata::Intent::kChange, true));
+      KR_CO_TRY(const auto image, co_await catalog::find_manifest(job_.cluster.catalog, record.repository, there,
+                                                                  catalog::Intent::kChange, true));
       if (!image.row)
         co_return co_await report(record.name(), place.title(), there.str(),
                                   "that image is unreadable, so both values stay");
@@ -217,7 +217,8 @@ class Reconciliation {
       const state::ClearTombstone clearing{record.repository, record.tag, std::nullopt, row.revision};
       auto proposing = row.tombstone ? client_.propose(clearing) : client_.propose(deletion);
       KR_CO_CHECK(co_await std::move(proposing));
-      KR_CO_CHECK(co_await metadata::find_tag(client_, record.repository, record.tag, metadata::Intent::kChange));
+      KR_CO_CHECK(
+          co_await catalog::find_tag(job_.cluster.catalog, record.repository, record.tag, catalog::Intent::kChange));
     }
     co_return co_await report(record.name(), place.title(), there.str(), "the cluster takes that value");
   }

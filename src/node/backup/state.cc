@@ -45,7 +45,7 @@ State LocalState::get() const {
   return state_;
 }
 
-metadata::ClientOptions::Pauses LocalState::pauses() const {
+metadata::Pauses LocalState::pauses() const {
   const std::scoped_lock lock(mutex_);
   const bool pauses_deletion = state_.restoring || (state_.lease && state_.lease->pauses_deletion);
   return {.deletion = pauses_deletion ? "a backup or restore is in progress" : "",

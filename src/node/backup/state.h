@@ -135,7 +135,7 @@ class LocalState {
   /// The listener for metadata::kBackupState. Never goes back to an earlier revision.
   void apply(const std::vector<metadata::Setting>& changes);
   State get() const;
-  metadata::ClientOptions::Pauses pauses() const;
+  metadata::Pauses pauses() const;
 
  private:
   mutable std::mutex mutex_;

@@ -18,8 +18,8 @@ struct Verification {
     KR_CO_CHECK(co_await location.check_size(blob));
     if (rng.below(100) >= percent) co_return Result<>();
     ++hashed;
-    KR_CO_TRY(Stream stream, co_await location.store().open(blob_key(blob.digest)));
-    co_return co_await consume(job, verified(job, std::move(stream), blob.digest, blob.size, &pace));
+    KR_CO_TRY(http::BodyReader reader, co_await location.store().open(blob_key(blob.digest)));
+    co_return co_await consume(job, verified(job, std::move(reader), blob.digest, blob.size, &pace));
   }
 
   net::Task<> check(const BlobRecord& blob) {

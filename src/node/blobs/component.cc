@@ -82,7 +82,7 @@ net::Task<std::shared_ptr<const CachedMetaInfo>> Component::metainfo(Digest dige
   // A blob that is collected and pushed again gets today's piece length, so any other may be outdated.
   auto cached = metainfo_cache_.get(digest);
   if (cached && cached->metainfo.piece_length == options_.piece_lengths.of(cached->metainfo.length)) co_return cached;
-  auto read = co_await metadata_.get_metainfo(digest);
+  auto read = co_await metadata_.blobs.get_metainfo(digest);
   if (cached && (!read || read->piece_length == cached->metainfo.piece_length)) co_return cached;
   KR_CO_TRY(auto found, std::move(read));
   co_return metainfo_cache_.put(std::move(found));

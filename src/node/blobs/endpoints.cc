@@ -120,7 +120,7 @@ net::Task<> serve_hashes(Service& service, http::Exchange& exchange, BetweenNode
 
 }  // namespace
 
-BodyReader body_of(http::Exchange& exchange) {
+http::BodyReader body_of(http::Exchange& exchange) {
   return [&exchange](std::span<char> into) { return exchange.read(into); };
 }
 

@@ -10,6 +10,6 @@ namespace kraken::blobs {
 void add_internal_routes(http::Router& router, Service& service);
 
 /// The request's body as a reader. The exchange outlives it.
-BodyReader body_of(http::Exchange& exchange);
+http::BodyReader body_of(http::Exchange& exchange);
 
 }  // namespace kraken::blobs

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "http/body_reader.h"
 #include "src/api/nodes.h"
 #include "src/core/midstates.h"
 #include "src/core/torrent_info.h"
@@ -17,9 +18,6 @@
 #include "src/registry/content/source.h"
 
 namespace kraken::blobs {
-
-/// Fills at least one byte of `into`, and returns 0 at the end. An early end is an error, never 0.
-using BodyReader = std::function<net::Task<std::size_t>(std::span<char> into)>;
 
 /// Whether a body has the bytes of a blob alone, or is as receiving/spans.h says.
 enum class Framing : std::uint8_t { kPlain, kWithMidstates };

@@ -8,7 +8,7 @@
 //           what this node ought to have and lacks, or finds damaged, it fetches from another holder. kUnavailable: a
 //           record, but no holder answers.
 // A session lives on the node that made it and dies with it. Requests for another node's session are forwarded by the role
-// (`session_owner`, forward.h), at most one hop.
+// (`session_owner`, src/node/peers/relay.h), at most one hop.
 //
 // Threads: every method from any loop. Lifetime: the references given to the constructor outlive it; stop() before it goes.
 

@@ -1,1 +1,1 @@
-kraken_directory(DEPS kraken_src_node_access kraken_src_node_migrations kraken_src_node_replication kraken_src_node_tracker)
+kraken_directory(DEPS kraken_src_node_backup kraken_src_node_teams kraken_src_node_tracker)

@@ -69,21 +69,19 @@ net::Task<Checks> all_checks(const StatusDeps& deps) {
 net::Task<Pulls> own_pulls(const StatusDeps& deps, api::Status::OfPulls request) {
   if (request.blobs.empty() || request.blobs.find_first_not_of("0123456789abcdef,") != std::string::npos)
     co_return fail(Code::kInvalidArgument, "blobs must be a comma-separated list of hexadecimal digest prefixes");
-  api::Request call(api::kAgentApi.pulls);
-  call.set("blobs", request.blobs);
+  const auto call = api::kAgentApi.pulls({request.blobs});
   std::vector<AgentSeen> agents = agents_seen(deps);
   std::erase_if(agents, [&](const AgentSeen& agent) { return !agent.name.starts_with(request.agent); });
   Pulls out{.agents = agents.size(), .asked = std::min(agents.size(), kAgentsAskedMax)};
   agents.resize(out.asked);
-  std::vector<net::Task<std::string>> requests;
+  std::vector<net::Task<AgentPull>> requests;
   for (const AgentSeen& agent : agents)
-    requests.push_back(net::with_deadline(kAgentTimeout, deps.fleet->fetch({agent.address, agent.port}, call, 8192)));
-  const auto bodies = co_await net::parallel(std::move(requests), kRequestsAtOnce);
+    requests.push_back(net::with_deadline(kAgentTimeout, deps.fleet->call({agent.address, agent.port}, call)));
+  const auto pulls = co_await net::parallel(std::move(requests), kRequestsAtOnce);
   for (std::size_t i = 0; i < agents.size(); ++i) {
-    const auto pull = parse_message<AgentPull>(bodies[i].value_or(""));
+    const Result<AgentPull>& pull = pulls[i];
     if (!pull) {
-      out.unanswered.push_back(agents[i].name + ": " +
-                               (bodies[i] ? "the agent returned an invalid response" : bodies[i].error().detail));
+      out.unanswered.push_back(agents[i].name + ": " + pull.error().detail);
     } else if (pull->blobs > 0) {
       out.pulls.emplace_back(*pull).agent = agents[i].name;
     }

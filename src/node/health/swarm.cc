@@ -1,10 +1,10 @@
 #include "src/node/health/swarm.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 #include "src/api/admin.h"
 #include "src/api/uber.h"
+#include "src/base/json_fields.h"
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"
 #include "src/node/peers/agents.h"
@@ -12,26 +12,24 @@
 namespace kraken::admin {
 namespace {
 
-using json = nlohmann::ordered_json;
-
 constexpr std::size_t kAskedMax = 64;
 constexpr std::size_t kTorrentsMax = 16;  // of an agent
 constexpr std::size_t kAnswerBytesMax = 1 << 20;
-constexpr int kDepthMax = 8;  // writing JSON takes a frame of the stack for each level
 constexpr Duration kPatience = std::chrono::seconds(1);
 
-/// With the torrents that are most worth drawing: the busy ones, then the large ones.
-Result<json> host_of(const std::string& name, const std::string& answer) try {
-  json said = json::parse(answer, [](int depth, json::parse_event_t, const json&) { return depth < kDepthMax; });
-  auto& torrents = said.at("torrents").get_ref<json::array_t&>();
-  std::ranges::sort(torrents, std::greater(), [](const json& one) {
-    return std::pair(one.at("complete") != true || !one.at("neighbours").empty(), one.at("bytes").get<double>());
+struct SwarmHost {
+  std::string name, peer_id, ip;
+  std::vector<agent::SwarmTorrent> torrents;
+  void fields(this auto& s, auto each) { KR_REQUIRED(name, peer_id, ip, torrents) }
+};
+
+/// Keeps the torrents that are most worth drawing: the busy ones, then the large ones.
+SwarmHost host_of(std::string name, agent::SwarmSample sample) {
+  std::ranges::sort(sample.torrents, std::greater(), [](const agent::SwarmTorrent& one) {
+    return std::pair(!one.complete || !one.neighbours.empty(), one.bytes);
   });
-  torrents.resize(std::min(torrents.size(), kTorrentsMax));
-  return json{
-      {"name", name}, {"peer_id", said.at("peer_id")}, {"ip", said.at("ip")}, {"torrents", std::move(torrents)}};
-} catch (const json::exception&) {
-  return fail(Code::kProtocol, "the agent returned an invalid response");
+  sample.torrents.resize(std::min(sample.torrents.size(), kTorrentsMax));
+  return {std::move(name), std::move(sample.peer_id), std::move(sample.ip), std::move(sample.torrents)};
 }
 
 }  // namespace
@@ -40,17 +38,17 @@ net::Task<SwarmLook> look_here(const StatusDeps& deps) {
   std::vector<AgentSeen> agents = agents_seen(deps);
   SwarmLook look{.agents = agents.size()};
   agents.resize(std::min(agents.size(), kAskedMax));
-  std::vector<net::Task<std::string>> questions;
+  auto call = api::kAgentApi.swarm({});
+  call.limits.response_bytes = kAnswerBytesMax;
+  std::vector<net::Task<agent::SwarmSample>> questions;
   for (const AgentSeen& agent : agents)
-    questions.push_back(net::with_deadline(
-        kPatience,
-        deps.fleet->fetch({agent.address, agent.port}, api::Request(api::kAgentApi.swarm), kAnswerBytesMax)));
-  const auto bodies = co_await net::parallel(std::move(questions), kAskedMax);
+    questions.push_back(net::with_deadline(kPatience, deps.fleet->call({agent.address, agent.port}, call)));
+  auto samples = co_await net::parallel(std::move(questions), kAskedMax);
   for (std::size_t i = 0; i < agents.size(); ++i) {
-    if (const auto host = host_of(agents[i].name, bodies[i].value_or(""))) {
-      look.hosts.push_back({message_text(*host)});
+    if (samples[i]) {
+      look.hosts.push_back({message_text(host_of(agents[i].name, *std::move(samples[i])))});
     } else {
-      look.unanswered.push_back(agents[i].address + ": " + (bodies[i] ? host.error() : bodies[i].error()).detail);
+      look.unanswered.push_back(agents[i].address + ": " + samples[i].error().detail);
     }
   }
   co_return look;

@@ -18,7 +18,7 @@ net::Task<void> TaskWatch::check(const StatusDeps& deps) {
   const metadata::state::ListTasks query{.runnable = true, .kind = {}, .after = {}, .limit = 1000};
   for (const group::ShardStatus& shard : deps.groups->status()) {
     if (!shard.serving || shard.shard == group::kSystemShard) continue;
-    KR_CO_TRY(const auto page, co_await deps.metadata->list_tasks(shard.shard, query));
+    KR_CO_TRY(const auto page, co_await deps.metadata->tasks.list(shard.shard, query));
     const MonotonicTime now = system_clock().monotonic();
     ShardClock& clock = clocks_[shard.shard.value()];
     if (clock.time != page.now) clock = {page.now, now};

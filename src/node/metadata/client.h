@@ -34,6 +34,8 @@ class Settings;    // settings.h
 struct Pauses {
   std::string_view deletion = {};  // why garbage collection and retention wait; empty: they do not
   bool outbound = false;           // write-back, replication and webhooks
+  /// Only an upgrade holds deletion back, and `kraken gc run` ends that.
+  bool awaits_gc_run = false;
 };
 
 /// What a node knows about its cluster as a whole. The defaults describe one in which nothing is under way.

@@ -4,14 +4,13 @@
 
 #include <vector>
 
-#include "src/node/metadata/manifest_push.h"
+#include "src/node/catalog/catalog.h"
 
 namespace kraken::migrations {
 
 /// What the index names, and what that names in turn, become manifests of its repository, as with a push of today.
 /// Those that cannot: each lacks something that no disk has, so nobody could pull it before either. Any error: try
 /// again later.
-net::Task<std::vector<Digest>> complete_index(metadata::Client& client, metadata::ManifestReader read,
-                                              metadata::state::NamedManifest index);
+net::Task<std::vector<Digest>> complete_index(catalog::Catalog& catalog, metadata::state::NamedManifest index);
 
 }  // namespace kraken::migrations

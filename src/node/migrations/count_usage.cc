@@ -16,7 +16,7 @@ net::Task<state::SizedManifest> with_sizes(metadata::Client& metadata, state::Ma
   digests.push_back(use.name.manifest);
   std::vector<std::uint64_t> sizes(digests.size());
   for (std::size_t i = 0; i < digests.size() && !use.row.push.is_import(); ++i) {
-    const auto metainfo = co_await metadata.get_metainfo(digests[i]);
+    const auto metainfo = co_await metadata.blobs.get_metainfo(digests[i]);
     if (!metainfo && metainfo.error().code != Code::kNotFound) co_return std::unexpected(metainfo.error());
     if (metainfo) sizes[i] = metainfo->length;
   }

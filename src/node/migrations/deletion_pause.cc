@@ -14,7 +14,7 @@ constexpr Duration kPostponedBy = std::chrono::days(3650);
 constexpr std::size_t kAtOnce = 16;
 
 net::Task<> postpone(metadata::Client& client, metadata::ShardId shard, state::Task task) {
-  KR_CO_TRY(const auto blob, co_await client.get_blob(task.row.digest));
+  KR_CO_TRY(const auto blob, co_await client.blobs.get(task.row.digest));
   // A blob that is marked already was deleted by name, and `kraken gc run` would not bring its task back.
   if (!blob.row || blob.row->state != metadata::BlobState::kLive) co_return Result<>();
   // A refusal means that another node has changed the task. The next round sees the result.

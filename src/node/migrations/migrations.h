@@ -10,7 +10,7 @@
 #include "config/config.h"
 #include "src/net/loop.h"
 #include "src/net/workers.h"
-#include "src/node/metadata/manifest_push.h"
+#include "src/node/catalog/catalog.h"
 #include "src/node/metadata/settings_follower.h"
 
 namespace kraken::group {
@@ -52,7 +52,7 @@ struct Deps {
   metadata::Port& port;
   metadata::Client& client;
   const jobs::Leadership& leadership;
-  metadata::ManifestReader read;
+  catalog::Catalog& catalog;
   /// Waits a few seconds until all nodes enforce the setting with this name, and returns those that do not.
   std::function<net::Task<std::vector<std::string>>(std::string name)> await_setting;
 };

@@ -29,7 +29,7 @@ net::Task<bool> to_its_end(net::Task<> migration) {
 /// After a quorum recovery, a blob without references may well be needed.
 net::Task<bool> walk_unless_references_lost(const Deps& deps, ShardId shard) {
   if (deps.client.references_lost()) co_return false;
-  co_return co_await walk_shard(deps.client, deps.read, shard);
+  co_return co_await walk_shard(deps.catalog, shard);
 }
 
 using Round = std::function<net::Task<bool>()>;
@@ -91,9 +91,9 @@ net::Task<bool> Runner::raise() {
   }
   add_for_led_shards("walk", std::bind_front(walk_unless_references_lost, std::cref(deps_)));
   add_for_led_shards("usage", [this](ShardId shard) { return to_its_end(count_manifests(deps_.client, shard)); });
-  if (deps_.client.options().importer != nullptr)
+  if (deps_.catalog.importer() != nullptr)
     add_for_led_shards("elsewhere",
-                       [this](ShardId shard) { return to_its_end(import_elsewhere(deps_.client, shard)); });
+                       [this](ShardId shard) { return to_its_end(import_elsewhere(deps_.catalog, shard)); });
   scope_.add(until_done("migrations.marks", 10s, [this] { return drop_default_marks(deps_.client); }));
   scope_.add(until_done("migrations.pause", kLookInterval, [this] { return keep_collection_postponed(deps_.client); }));
   co_return true;

@@ -23,13 +23,13 @@ net::Task<std::uint32_t> enlist(Client& client, ShardId shard, std::vector<Diges
   co_return outcome.removed;
 }
 
-net::Task<WalkRow> look_at_indexes(Client& client, ManifestReader read, ShardId shard, std::uint32_t limit,
-                                   WalkRow at) {
+net::Task<WalkRow> look_at_indexes(catalog::Catalog& catalog, ShardId shard, std::uint32_t limit, WalkRow at) {
+  Client& client = catalog.metadata();
   state::ListIndexes question{.after = std::nullopt, .limit = limit};
   if (at.last) question.after = {.repository = at.repository, .manifest = *at.last};
   KR_CO_TRY(const auto page, co_await ask(client, shard, std::move(question), Read::kLinearizable));
   for (const auto& index : page.indexes) {
-    KR_CO_TRY(const auto lacking, co_await complete_index(client, read, index));
+    KR_CO_TRY(const auto lacking, co_await complete_index(catalog, index));
     if (lacking.empty()) continue;
     log::warn("upgrade.image_incomplete", "index={}@{} names={} of={} what=\"some of its blobs are missing\"",
               index.repository.str(), index.manifest.str(), lacking.front().str(), lacking.size());
@@ -59,12 +59,13 @@ net::Task<WalkRow> look_at_blobs(Client& client, ShardId shard, std::uint32_t li
 
 }  // namespace
 
-net::Task<WalkRow> walk_on(Client& client, ManifestReader read, ShardId shard, std::uint32_t page) {
+net::Task<WalkRow> walk_on(catalog::Catalog& catalog, ShardId shard, std::uint32_t page) {
+  Client& client = catalog.metadata();
   KR_CO_TRY(const auto answer, co_await ask(client, shard, state::GetWalk{}, Read::kLinearizable));
   WalkRow at = answer.row.value_or(WalkRow{});
   if (at.stage == WalkStage::kBlobs) co_return co_await look_at_blobs(client, shard, page, std::move(at));
   if (at.stage != WalkStage::kIndexes) co_return at;
-  KR_CO_TRY(at, co_await look_at_indexes(client, std::move(read), shard, page, std::move(at)));
+  KR_CO_TRY(at, co_await look_at_indexes(catalog, shard, page, std::move(at)));
   KR_CO_CHECK(co_await enlist(client, shard, {}, at));
   co_return at;
 }
@@ -84,9 +85,10 @@ net::Task<> begin_blobs(Client& client, ShardId shard) {
   co_return Result<>{};
 }
 
-net::Task<bool> walk_shard(Client& client, ManifestReader read, ShardId shard, WalkPace pace) {
+net::Task<bool> walk_shard(catalog::Catalog& catalog, ShardId shard, WalkPace pace) {
+  Client& client = catalog.metadata();
   for (;;) {
-    KR_CO_TRY(const auto at, co_await walk_on(client, read, shard, pace.page));
+    KR_CO_TRY(const auto at, co_await walk_on(catalog, shard, pace.page));
     if (at.stage == WalkStage::kDone) co_return true;
     if (at.stage == WalkStage::kIndexed) {
       KR_CO_TRY(const bool may_go_on, co_await all_indexed(client));

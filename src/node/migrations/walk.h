@@ -9,14 +9,13 @@
 
 #include <chrono>
 
-#include "src/node/metadata/manifest_push.h"
+#include "src/node/catalog/catalog.h"
 
 namespace kraken::migrations {
 
 /// Looks at the next `page` manifests or blobs. The place from then on; kIndexed: other shards are waited for, see
 /// all_indexed. A new cluster's shards are empty, and done at once.
-net::Task<metadata::state::WalkRow> walk_on(metadata::Client& client, metadata::ManifestReader read,
-                                            metadata::ShardId shard, std::uint32_t page);
+net::Task<metadata::state::WalkRow> walk_on(catalog::Catalog& catalog, metadata::ShardId shard, std::uint32_t page);
 /// Once it is so it stays so.
 net::Task<bool> all_indexed(metadata::Client& client);
 /// Lets the shard go on from kIndexed. REQUIRES: all_indexed.
@@ -28,7 +27,6 @@ struct WalkPace {
 };
 
 /// Goes on with the shard's walk. True at its end; false where it has to wait for other shards.
-net::Task<bool> walk_shard(metadata::Client& client, metadata::ManifestReader read, metadata::ShardId shard,
-                           WalkPace pace = {});
+net::Task<bool> walk_shard(catalog::Catalog& catalog, metadata::ShardId shard, WalkPace pace = {});
 
 }  // namespace kraken::migrations

@@ -31,7 +31,7 @@ class Coordinator {
   Jobs& jobs_;
   Fleet& fleet_;
   const Deps& deps_;
-  std::size_t fetching_ = 0;  // jobs
+  std::size_t fetching_ = 0;                          // jobs
   std::map<std::string, std::shared_ptr<Run>> runs_;  // by job
   std::uint64_t rounds_ = 0;
   net::WorkerScope scope_;  // last

@@ -42,7 +42,7 @@ net::Task<> fetch_to_owners(blobs::Service& blobs, IsUp is_up, content::Checked 
   co_return result;
 }
 
-net::Task<> refresh_tag(blobs::BackendImporter* importer, QualifiedTag name) {
+net::Task<> refresh_tag(catalog::BackendImporter* importer, QualifiedTag name) {
   if (importer == nullptr) co_return Result<>();
   const auto refreshed = co_await importer->refresh(std::move(name));
   co_return !refreshed && refreshed.error().code == Code::kNotFound ? Result<>() : refreshed;

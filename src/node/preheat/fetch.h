@@ -1,8 +1,8 @@
 #pragma once
 // Brings blobs to the nodes. Transfers continue in the background. Threads: any loop. `blobs` outlives each call.
 
-#include "src/node/blobs/backends/backend_importer.h"
 #include "src/node/blobs/service.h"
+#include "src/node/catalog/backends/backend_importer.h"
 #include "src/registry/content/store.h"
 
 namespace kraken::preheat {
@@ -17,6 +17,6 @@ using IsUp = std::function<bool(const std::string&)>;
 net::Task<> fetch_to_owners(blobs::Service& blobs, IsUp is_up, content::Checked blob);
 
 /// Updates the tag from its backend, if that has it. `importer` may be null.
-net::Task<> refresh_tag(blobs::BackendImporter* importer, QualifiedTag name);
+net::Task<> refresh_tag(catalog::BackendImporter* importer, QualifiedTag name);
 
 }  // namespace kraken::preheat

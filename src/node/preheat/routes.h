@@ -26,8 +26,8 @@ struct Deps {
   std::function<bool()> leads;  // the system group
   blobs::Service& blobs;
   IsUp is_up;
-  blobs::BackendImporter* importer;  // null without backends
-  registry::Interfaces images;       // `store` and `aliases`
+  catalog::BackendImporter* importer;  // null without backends
+  registry::Interfaces images;         // `store` and `aliases`
   const tracker::Agents& agents;
   const peers::Nodes& nodes;
   /// See Fleet::Silence.

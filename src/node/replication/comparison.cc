@@ -85,7 +85,7 @@ net::Task<std::vector<Comparison::Candidate>> Comparison::tags(std::string remot
     place.tag.clear();
   }
   KR_CO_TRY(const Repository repository, Repository::parse(place.repository));
-  KR_CO_TRY(const auto page, co_await metadata.list_tags(repository, place.tag, kPage));
+  KR_CO_TRY(const auto page, co_await metadata.tags.list(repository, place.tag, kPage));
   for (const auto& named : page.tags) {
     if (named.row.provenance.is_cached()) continue;
     Value value{.repository = repository, .tag = named.tag, .manifest = named.row.digest, .version = {}, .subject = {}};
@@ -138,7 +138,7 @@ net::Task<std::optional<Difference>> Comparison::compare(std::string remote, Can
   if (there == value.manifest) co_return std::nullopt;
   // Only a Kraken cluster can tell whether its value is newer than one from a backup.
   if (adds_task && there && value.tag && to.cluster().empty()) {
-    KR_CO_TRY(const auto here, co_await content_.metadata().get_tag(value.repository, *value.tag));
+    KR_CO_TRY(const auto here, co_await content_.metadata().tags.get(value.repository, *value.tag));
     adds_task = !here.row || here.row->provenance.origin != metadata::Origin::kRestored;
   }
   if (adds_task) KR_CO_CHECK(co_await replication_.add_task(remote, value, candidate.revision));

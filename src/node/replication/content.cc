@@ -5,8 +5,8 @@
 #include <set>
 
 #include "src/core/manifest.h"
-#include "src/node/metadata/catalog.h"
-#include "src/node/metadata/replicated.h"
+#include "src/node/catalog/lookup.h"
+#include "src/node/catalog/replicated.h"
 
 namespace kraken::remotes {
 namespace {
@@ -38,13 +38,13 @@ http::BodyReader reader_of(content::SourcePtr source, net::FilePool& files) {
 }
 
 net::Task<std::optional<metadata::ManifestRow>> Content::manifest(Repository repository, Digest digest) const {
-  auto found = co_await metadata_.get_manifest(std::move(repository), digest);
+  auto found = co_await metadata_.manifests.get(std::move(repository), digest);
   if (!found) co_return ours(std::move(found).error());
   co_return std::move(found->row);
 }
 
 net::Task<std::optional<Value>> Content::untagged(Repository repository, Digest digest) const {
-  const auto found = co_await metadata_.get_manifest(repository, digest);
+  const auto found = co_await metadata_.manifests.get(repository, digest);
   if (!found) co_return ours(found.error());
   Value value{.repository = std::move(repository),
               .tag = {},
@@ -63,7 +63,7 @@ net::Task<std::optional<Value>> Content::untagged(Repository repository, Digest 
 }
 
 net::Task<metadata::ImageParts> Content::parts(Repository repository, Digest manifest) const {
-  auto found = co_await metadata::parts_of(metadata_, std::move(repository), manifest);
+  auto found = co_await catalog::parts_of(catalog_, std::move(repository), manifest);
   if (!found) co_return ours(std::move(found).error());
   co_return found;
 }
@@ -79,7 +79,7 @@ net::Task<bool> Content::has_changes_before(Value deleted, std::string remote) c
   namespace state = metadata::state;
   const state::ListTasks query{
       .runnable = true, .kind = state::TaskKind::kReplicateTag, .after = {}, .limit = state::kPageMax};
-  const auto page = co_await metadata_.list_tasks(metadata_.shards().of(deleted.repository), query);
+  const auto page = co_await metadata_.tasks.list(metadata_.shards().of(deleted.repository), query);
   if (!page) co_return ours(page.error());
   bool is_earlier = true;
   for (const auto& [key, row] : page->tasks) {
@@ -126,7 +126,7 @@ net::Task<std::vector<Value>> Content::attached(Repository repository, Digest su
   }
   for (const DigestName& name : subjects) {
     if (row && row->push.is_import()) {
-      if (const auto imported = co_await metadata::import_attachments(metadata_, repository, name); !imported)
+      if (const auto imported = co_await catalog::import_attachments(catalog_, repository, name); !imported)
         co_return ours(imported.error());
     }
     const auto referrers = co_await metadata::referrers_of(metadata_, repository, name);
@@ -139,7 +139,7 @@ net::Task<std::vector<Value>> Content::attached(Repository repository, Digest su
   const auto tags = co_await metadata::attached_tags(metadata_, repository, subject);
   if (!tags) co_return ours(tags.error());
   for (const auto& named : *tags) {
-    auto versioned = co_await metadata::versioned_tag(metadata_, repository, named.tag);
+    auto versioned = co_await catalog::versioned_tag(catalog_, repository, named.tag);
     if (!versioned) co_return ours(std::move(versioned).error());
     if (!versioned->row) continue;
     all.push_back({.repository = repository,

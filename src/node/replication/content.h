@@ -8,6 +8,7 @@
 
 #include "http/body_reader.h"
 #include "src/net/file_pool.h"
+#include "src/node/catalog/catalog.h"
 #include "src/node/metadata/client.h"
 #include "src/node/metadata/image.h"
 #include "src/node/replication/target.h"
@@ -20,9 +21,10 @@ http::BodyReader reader_of(content::SourcePtr source, net::FilePool& files);
 
 class Content {
  public:
-  Content(metadata::Client& metadata, const content::Store& store, net::FilePool& files)
-      : metadata_(metadata), store_(store), files_(files) {}
+  Content(catalog::Catalog& catalog, const content::Store& store, net::FilePool& files)
+      : catalog_(catalog), store_(store), files_(files) {}
 
+  catalog::Catalog& catalog() const { return catalog_; }
   metadata::Client& metadata() const { return metadata_; }
   net::FilePool& files() const { return files_; }
   /// None: the repository has no such manifest. What a tag names as a plain blob has a row that is opaque.
@@ -44,7 +46,8 @@ class Content {
   net::Task<std::vector<Value>> attached(Repository repository, Digest subject) const;
 
  private:
-  metadata::Client& metadata_;
+  catalog::Catalog& catalog_;
+  metadata::Client& metadata_ = catalog_.metadata();
   const content::Store& store_;
   net::FilePool& files_;
 };

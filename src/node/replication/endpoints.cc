@@ -11,7 +11,7 @@ bool Endpoint::hears(Action action, const Repository& repository) const {
   return repositories.empty() || std::ranges::any_of(repositories, matches);
 }
 
-bool Endpoint::hears(const metadata::Change& change) const {
+bool Endpoint::hears(const catalog::Change& change) const {
   return hears(change.is_delete ? Action::kDelete : Action::kPush, change.repository);
 }
 
@@ -33,7 +33,7 @@ Endpoints::Endpoints(const std::vector<config::NotifiedEndpoint>& settings) {
   }
 }
 
-std::vector<std::string> Endpoints::of(const metadata::Change& change) const {
+std::vector<std::string> Endpoints::of(const catalog::Change& change) const {
   std::vector<std::string> out;
   for (const Endpoint& endpoint : all_)
     if (endpoint.hears(change)) out.push_back(endpoint.target() + encode_request(change.request));

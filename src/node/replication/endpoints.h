@@ -7,6 +7,7 @@
 #include "config/notifications.h"
 #include "src/core/pull.h"
 #include "src/core/repository_pattern.h"
+#include "src/node/catalog/policy.h"
 #include "src/node/metadata/client.h"
 #include "src/node/replication/event.h"
 
@@ -18,7 +19,7 @@ struct Endpoint {
 
   /// As tasks name it.
   std::string target() const { return std::string(metadata::state::kNotified) + settings.name; }
-  bool hears(const metadata::Change& change) const;
+  bool hears(const catalog::Change& change) const;
   bool hears(const Pull& pull) const;
   /// Whether it hears of manifests of this type.
   bool hears_of(std::string_view media_type) const;
@@ -35,7 +36,7 @@ class Endpoints {
   bool empty() const { return all_.empty(); }
   const std::vector<Endpoint>& all() const { return all_; }
   /// The targets of those that hear of it, each with the request that made the change.
-  std::vector<std::string> of(const metadata::Change& change) const;
+  std::vector<std::string> of(const catalog::Change& change) const;
 
  private:
   std::vector<Endpoint> all_;

@@ -34,11 +34,11 @@ struct MissingImages::Asked {
   std::optional<Error> trouble;  // of one that may have it
 };
 
-net::Task<std::string> MissingImages::get(metadata::MissingImages missing) {
+net::Task<std::string> MissingImages::get(catalog::MissingImages missing) {
   return net::on(loop_.executor(), get_here(std::move(missing)));
 }
 
-net::Task<std::string> MissingImages::get_here(metadata::MissingImages missing) {
+net::Task<std::string> MissingImages::get_here(catalog::MissingImages missing) {
   std::vector<std::string> remotes = replication_.names();
   std::erase_if(remotes, [&](const std::string& name) {
     const Remote& remote = *replication_.remote(name);

@@ -12,6 +12,7 @@
 #include "src/net/workers.h"
 #include "src/node/blobs/runs.h"
 #include "src/node/blobs/service.h"
+#include "src/node/catalog/policy.h"
 #include "src/node/replication/replication.h"
 
 namespace kraken::remotes {
@@ -33,8 +34,8 @@ class MissingImages {
         places_(options.running_max, options.asked_max),
         scope_(workers, loop.executor()) {}
 
-  /// metadata::ClientOptions::from_remotes.
-  net::Task<std::string> get(metadata::MissingImages missing);
+  /// Implements catalog::Policy::from_remotes.
+  net::Task<std::string> get(catalog::MissingImages missing);
 
  private:
   struct Asked;
@@ -45,7 +46,7 @@ class MissingImages {
     DigestName name;
     std::string manifest;  // its bytes
   };
-  net::Task<std::string> get_here(metadata::MissingImages missing);
+  net::Task<std::string> get_here(catalog::MissingImages missing);
   net::Task<void> get_one(Repository repository, Digest digest, std::vector<std::string> remotes);
   net::Task<Image> find(Repository repository, Digest digest, std::vector<std::string> remotes);
   net::Task<void> ask(std::shared_ptr<Asked> asked, std::string remote, Repository repository, Digest digest);

@@ -110,7 +110,7 @@ net::Task<void> Notifier::Impl::tell_next(Lane& lane) {
   if (done || done.error().code == Code::kCancelled) co_return done;
   const Duration rest = lane.client.failed(done.error());
   problems.raise(key, fmt::format("events for webhook {} are delayed: {}", endpoint.name, done.error().detail),
-               rest + std::chrono::minutes(1));
+                 rest + std::chrono::minutes(1));
   lane.due.insert(shard);
   co_return co_await net::sleep_for(rest);
 }
@@ -158,7 +158,7 @@ net::Task<void> Notifier::Impl::send(Lane& lane, ShardId shard, const Task& task
              .media_type = {},
              .request = decode_request(row.target)};
   if (is_push) {
-    KR_CO_TRY(const auto found, co_await metadata.get_manifest(row.repository, told.digest, metadata::Read::kLocal));
+    KR_CO_TRY(const auto found, co_await metadata.manifests.get(row.repository, told.digest, metadata::Read::kLocal));
     if (found.row) {
       if (!lane.client.endpoint().hears_of(found.row->media_type)) co_return Result<>();
       told.media_type = found.row->media_type;
@@ -169,7 +169,7 @@ net::Task<void> Notifier::Impl::send(Lane& lane, ShardId shard, const Task& task
 }
 
 net::Task<void> Notifier::Impl::finish(ShardId shard, const Task& task) const {
-  auto finished = co_await metadata.finish_task(shard, task.key, task.row.revision);
+  auto finished = co_await metadata.tasks.finish(shard, task.key, task.row.revision);
   if (!finished && finished.error().code == Code::kNotFound) co_return Result<>();
   co_return finished;
 }
@@ -178,7 +178,7 @@ net::Task<void> Notifier::Impl::finish(ShardId shard, const Task& task) const {
 net::Task<void> Notifier::Impl::drop_unknown() {
   Result<> result;
   for (const ShardId shard : leadership.shards()) {
-    const auto page = co_await metadata.list_tasks(shard, {.runnable = true, .kind = TaskKind::kNotify, .after = {}});
+    const auto page = co_await metadata.tasks.list(shard, {.runnable = true, .kind = TaskKind::kNotify, .after = {}});
     if (!page) result = std::unexpected(page.error());
     for (const Task& task : page ? page->tasks : std::vector<Task>()) {
       const auto names = [&](const Endpoint& endpoint) { return endpoint.target() == task.row.target_name(); };

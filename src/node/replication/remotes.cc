@@ -38,7 +38,7 @@ const Remote* Remotes::find(std::string_view name) const {
   return found == all_.end() ? nullptr : found->get();
 }
 
-std::vector<std::string> Remotes::of(const metadata::Change& change) const {
+std::vector<std::string> Remotes::of(const catalog::Change& change) const {
   std::vector<std::string> names;
   for (const auto& remote : all_) {
     if (change.is_delete && !remote->settings().deletes) continue;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "config/config.h"
+#include "src/node/catalog/policy.h"
 #include "src/node/metadata/client.h"
 
 namespace re2 {
@@ -48,7 +49,7 @@ class Remotes {
   const Remote* find(std::string_view name) const;
   /// Names of those that have to hear of it. What has a subject is a task for all: whether the subject is there is seen
   /// when it runs.
-  std::vector<std::string> of(const metadata::Change& change) const;
+  std::vector<std::string> of(const catalog::Change& change) const;
 
  private:
   std::vector<std::unique_ptr<const Remote>> all_;

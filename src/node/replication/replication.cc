@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "src/base/log.h"
+#include "src/node/catalog/replicated.h"
 #include "src/node/metadata/pages.h"
-#include "src/node/metadata/replicated.h"
 #include "storage/backend/factory.h"
 
 namespace kraken::remotes {
@@ -25,7 +25,7 @@ MonotonicTime now() { return system_clock().monotonic(); }
 
 Replication::Replication(Lane::Options options, const Remotes& remotes, Content content, http::Client& client)
     : options_(options), content_(content) {
-  metadata::conflicts();
+  catalog::conflicts();
   for (const auto& remote : remotes.all()) {
     auto server = backend::registry_options(remote->settings().server);
     if (!server) {
@@ -78,11 +78,11 @@ net::Task<void> Replication::add_task(std::string remote, Value value, std::uint
     task.manifest = *value.manifest;
   }
   auto& metadata = content_.metadata();
-  co_return co_await metadata.add_task(metadata.shards().of(value.repository), std::move(task));
+  co_return co_await metadata.tasks.add(metadata.shards().of(value.repository), std::move(task));
 }
 
 net::Task<void> Replication::send_again(QualifiedTag tag) const {
-  KR_CO_TRY(const auto found, co_await content_.metadata().get_tag(tag.repository, tag.tag));
+  KR_CO_TRY(const auto found, co_await content_.metadata().tags.get(tag.repository, tag.tag));
   if (!found.row) co_return fail(Code::kNotFound, "tag {} not found", tag.str());
   for (const auto& lane : lanes_) {
     if (!lane->remote().matches(tag.repository, tag.tag.str())) continue;
@@ -115,7 +115,7 @@ Lane* Replication::lane_of(const std::string& remote) const {
 }
 
 net::Task<void> Replication::finish(const tasks::Due& due) const {
-  auto finished = co_await content_.metadata().finish_task(due.shard, due.task.key, due.task.row.revision);
+  auto finished = co_await content_.metadata().tasks.finish(due.shard, due.task.key, due.task.row.revision);
   if (!finished && finished.error().code == Code::kNotFound) co_return Result<>();
   co_return finished;
 }
@@ -136,7 +136,7 @@ net::Task<std::optional<Value>> Replication::value_of(const tasks::Due& due, con
     if (!found) co_return std::nullopt;
     value = *std::move(found);
   } else {
-    KR_CO_TRY(auto known, co_await metadata::versioned_tag(content_.metadata(), row.repository, row.tag));
+    KR_CO_TRY(auto known, co_await catalog::versioned_tag(content_.catalog(), row.repository, row.tag));
     if (!known.version || known.revision != row.tag_revision) co_return std::nullopt;
     value.tag = row.tag;
     value.version = std::move(known.version);
@@ -159,7 +159,7 @@ net::Task<bool> Replication::was_replaced(const tasks::Due& due) const {
   const auto& row = due.task.row;
   if (row.tag.str().empty()) co_return false;
   // A replica that is behind sees an older tag, never a newer one.
-  KR_CO_TRY(const auto found, co_await content_.metadata().get_tag(row.repository, row.tag, metadata::Read::kLocal));
+  KR_CO_TRY(const auto found, co_await content_.metadata().tags.get(row.repository, row.tag, metadata::Read::kLocal));
   co_return found.row.has_value() && found.row->revision > row.tag_revision;
 }
 

@@ -1,1 +1,1 @@
-kraken_directory(DEPS kraken_src_node_blobs)
+kraken_directory(DEPS kraken_src_node_catalog)

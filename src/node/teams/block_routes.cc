@@ -16,13 +16,13 @@ constexpr std::size_t kReasonBytesMax = 200;
 
 /// The manifests that an index lists. kNotFound if no repository has or had the digest.
 net::Task<std::vector<Digest>> children_of(Context& context, Digest digest) {
-  KR_CO_TRY(const auto users, co_await context.metadata.get_users(digest));
+  KR_CO_TRY(const auto users, co_await context.metadata.blobs.get_users(digest));
   if (users.empty()) co_return fail(Code::kNotFound, "no repository has {}", digest.str());
-  KR_CO_TRY(const auto blob, co_await context.metadata.get_blob(digest));
+  KR_CO_TRY(const auto blob, co_await context.metadata.blobs.get(digest));
   std::vector<Digest> children;
   if (blob.row && blob.row->size > kManifestBytesMax) co_return children;
   for (const auto& user : users) {
-    KR_CO_TRY(const auto found, co_await context.metadata.get_manifest(user.repository, digest));
+    KR_CO_TRY(const auto found, co_await context.metadata.manifests.get(user.repository, digest));
     if (found.row && !found.row->opaque())
       co_return Manifest::is_index_type(found.row->media_type) ? found.row->references : children;
   }

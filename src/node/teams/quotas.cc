@@ -206,7 +206,7 @@ std::shared_ptr<void> Quotas::reserve(std::vector<QuotaPtr> quotas, std::uint64_
           }};
 }
 
-net::Task<Quotas::Admitted> Quotas::admit(metadata::Addition addition) {
+net::Task<Quotas::Admitted> Quotas::admit(catalog::Addition addition) {
   using enum metadata::state::Admission;
   if (addition.bytes == 0) co_return Admitted();
   const std::vector<QuotaPtr> quotas = matching(addition.repository.str());

@@ -8,13 +8,13 @@
 #include <mutex>
 #include <set>
 
+#include "src/core/pattern_set.h"
 #include "src/net/single_flight.h"
 #include "src/node/blobs/service.h"
+#include "src/node/catalog/policy.h"
 #include "src/node/metadata/client.h"
-#include "src/node/metadata/quota_port.h"
 #include "src/node/teams/activity.h"
 #include "src/node/teams/quota_rules.h"
-#include "src/registry/auth/pattern_set.h"
 
 namespace kraken::teams {
 
@@ -22,7 +22,7 @@ namespace kraken::teams {
 std::string default_team(std::string_view repository);
 
 /// Outlives its meters.
-class Quotas final : public metadata::QuotaPort {
+class Quotas final : public catalog::QuotaPort {
  public:
   using Limits = std::map<std::string, std::uint64_t>;  // bytes by pattern
 
@@ -38,7 +38,7 @@ class Quotas final : public metadata::QuotaPort {
   std::set<std::string> teams_of(std::string_view repository) const;
 
   bool covers(const Repository& repository) const override { return !matching(repository.str()).empty(); }
-  net::Task<Admitted> admit(metadata::Addition addition) override;
+  net::Task<Admitted> admit(catalog::Addition addition) override;
   net::Task<> admit_body(Repository repository, std::uint64_t bytes) override;
   /// kDenied if one of its teams could store no layer.
   net::Task<> admit_upload(Repository repository);
@@ -75,8 +75,8 @@ class Quotas final : public metadata::QuotaPort {
   const UploadsElsewhere uploads_elsewhere_;
   net::SingleFlight<std::pair<std::string, metadata::Read>> measuring_;
   mutable std::mutex mutex_;  // guards the rest, and the fields of quotas and meters
-  access::PatternSet patterns_;
-  std::map<access::PatternSet::Id, QuotaPtr> quotas_;
+  PatternSet patterns_;
+  std::map<PatternSet::Id, QuotaPtr> quotas_;
   std::set<Meter*> meters_;
 };
 

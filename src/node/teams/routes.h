@@ -3,7 +3,7 @@
 
 #include "src/api/binder.h"
 #include "src/api/teams.h"
-#include "src/node/metadata/manifest_push.h"
+#include "src/node/catalog/catalog.h"
 #include "src/node/peers/agents.h"
 #include "src/node/teams/service.h"
 #include "src/node/teams/usage_report.h"
@@ -15,7 +15,7 @@ struct Context {
   const peers::Nodes& nodes;
   const peers::Agents& agents;
   blobs::Service& blobs;
-  metadata::ManifestReader read_manifest;
+  catalog::ManifestReader read_manifest;
   metadata::Client& metadata = service.deps.metadata;
   UsageReporter reporter{service, nodes};
 };

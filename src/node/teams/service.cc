@@ -24,8 +24,7 @@ std::optional<WallTime> logins_end(const metadata::Setting& row) {
 
 }  // namespace
 
-Service::Service(Deps dependencies, const kv::View& store) : deps(dependencies) {
-  deps.metadata.set_quotas(&quotas);
+Service::Service(Deps dependencies, const kv::View& store) : deps(std::move(dependencies)) {
   if (deps.gate != nullptr) deps.gate->needs_pull_secret = std::bind_front(&PullSecrets::is_private, &pull_secrets);
   if (deps.backends != nullptr)
     deps.backends->on_upstream_request = [this](const std::string& repository) {

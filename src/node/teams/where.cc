@@ -1,7 +1,7 @@
 // `kraken where`: the repositories, tags, nodes and agents that have a digest.
 
 #include "src/api/uber.h"
-#include "src/node/metadata/undelete.h"
+#include "src/node/metadata/deleted_tags.h"
 #include "src/node/teams/routes.h"
 
 namespace kraken::teams {
@@ -16,7 +16,7 @@ net::Task<> add_tags(metadata::Client& metadata, Repository repository, std::vec
     const Digest manifest = manifests.back();
     manifests.pop_back();
     if (!seen.insert(manifest).second) continue;
-    KR_CO_TRY(const auto names, co_await metadata.get_names(repository, manifest));
+    KR_CO_TRY(const auto names, co_await metadata.manifests.get_names(repository, manifest));
     found.more_tags |= std::max(names.tags.size(), names.indexes.size()) >= kNeedsShown;
     for (const TagName& tag : names.tags) found.tags.push_back(repository.str() + ":" + tag.str());
     manifests.insert(manifests.end(), names.indexes.begin(), names.indexes.end());
@@ -25,12 +25,12 @@ net::Task<> add_tags(metadata::Client& metadata, Repository repository, std::vec
 }
 
 net::Task<> add_repositories(metadata::Client& metadata, Digest digest, Whereabouts& found) {
-  KR_CO_TRY(const auto needs, co_await metadata.get_needs(digest));
+  KR_CO_TRY(const auto needs, co_await metadata.blobs.get_needs(digest));
   found.more_tags = needs.refs.size() >= kNeedsShown;
   if (needs.row)
     for (const auto& holder : needs.row->holders) found.nodes.push_back(holder.label);
   for (Repository last;;) {
-    KR_CO_TRY(const auto users, co_await metadata.get_users(digest, last));
+    KR_CO_TRY(const auto users, co_await metadata.blobs.get_users(digest, last));
     for (const auto& user : users) {
       if (std::exchange(last, user.repository) == user.repository) continue;  // pages overlap
       found.repositories.push_back(last.str());

@@ -38,7 +38,7 @@ net::Task<std::vector<PeerInfo>> ClusterHolders::holders(Digest digest) {
   }
   Known known;
   known.until = now + options_.keep;
-  auto reading = metadata_.get_blob(digest, false, metadata::Read::kLocal);
+  auto reading = metadata_.blobs.get(digest, false, metadata::Read::kLocal);
   const auto record = co_await net::with_deadline(options_.read_deadline, std::move(reading), "holders");
   if (record && record->readable()) {
     for (const auto& label : ring_.get()->order(digest.shard_id())) {

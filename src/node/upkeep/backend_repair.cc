@@ -5,6 +5,7 @@
 
 #include "src/base/log.h"
 #include "src/net/parallel.h"
+#include "src/node/catalog/lookup.h"
 #include "src/node/metadata/image.h"
 #include "src/node/metadata/pages.h"
 #include "src/node/upkeep/write_back.h"
@@ -70,7 +71,7 @@ net::Task<void> BackendRepair::compare_blobs(bool dry_run) {
         if (!one) co_return std::unexpected(one.error());
         if (one->lost_by.empty()) continue;
         ++count("blobs_lost");
-        if (!dry_run) KR_CO_CHECK(co_await metadata_.unbacked(one->digest, one->lost_by));
+        if (!dry_run) KR_CO_CHECK(co_await metadata_.blobs.unbacked(one->digest, one->lost_by));
       }
       count("blobs") += looked.size();
     }
@@ -106,7 +107,7 @@ net::Task<void> BackendRepair::compare_tag(Repository repository, metadata::stat
 net::Task<bool> BackendRepair::is_unrecorded(Repository repository, Digest manifest) {
   const backend::Place* const blobs = backends_.for_blobs(repository.str());
   if (blobs == nullptr || !blobs->is_written) co_return false;
-  KR_CO_TRY(auto parts, co_await metadata::parts_of(metadata_, repository, manifest));
+  KR_CO_TRY(auto parts, co_await catalog::parts_of(catalog_, repository, manifest));
   for (const auto& [digest, row] : parts.manifests) {
     if (row.provenance.is_cached()) co_return false;
     parts.blobs.push_back(digest);
@@ -117,7 +118,7 @@ net::Task<bool> BackendRepair::is_unrecorded(Repository repository, Digest manif
     }
   }
   for (const Digest& digest : parts.blobs) {
-    KR_CO_TRY(const auto found, co_await metadata_.get_blob(digest));
+    KR_CO_TRY(const auto found, co_await metadata_.blobs.get(digest));
     if (found.readable() && !std::ranges::binary_search(found.row->backends, blobs->name)) co_return true;
   }
   co_return false;
@@ -129,7 +130,7 @@ net::Task<bool> BackendRepair::has_links(const backend::Place& place, Repository
   std::vector<std::string> keys;
   if (!place.has_shadow) keys.push_back(place.layout.manifest_link(repository, digest));
   if (row.subject) keys.push_back(place.layout.referrers(repository, *row.subject) + digest.hex());
-  auto text = co_await read_(repository, digest);
+  auto text = co_await catalog_.read_body(repository, digest);
   if (!text) co_return false;  // its write-back task reports why
   KR_CO_TRY(const auto names, co_await metadata::sha512_names(metadata_, *std::move(text), row.media_type));
   for (const auto& [content, name] : names) keys.push_back(place.layout.alias(name));
@@ -152,7 +153,7 @@ net::Task<void> BackendRepair::add_task(Repository repository, std::optional<met
   } else {
     task.manifest = manifest;
   }
-  co_return co_await metadata_.add_task(metadata_.shards().of(repository), std::move(task));
+  co_return co_await metadata_.tasks.add(metadata_.shards().of(repository), std::move(task));
 }
 
 net::Task<void> BackendRepair::compare_untagged(bool dry_run) {
@@ -177,7 +178,7 @@ net::Task<void> BackendRepair::compare_untagged(bool dry_run) {
 
 net::Task<void> BackendRepair::compare_tags(bool dry_run) {
   for (std::string last_repository;;) {
-    KR_CO_TRY(const auto repositories, co_await metadata_.list_repositories(last_repository, kPage));
+    KR_CO_TRY(const auto repositories, co_await metadata_.tags.list_repositories(last_repository, kPage));
     for (const Repository& repository : repositories.repositories) {
       for (auto pages = tag_pages(metadata_, repository, kPage); pages.has_next();) {
         KR_CO_TRY(const auto page, co_await pages.next());

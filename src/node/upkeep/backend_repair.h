@@ -8,9 +8,9 @@
 #include <memory>
 #include <string>
 
+#include "src/node/catalog/catalog.h"
 #include "src/node/metadata/client.h"
 #include "src/node/metadata/image.h"
-#include "src/node/metadata/manifest_push.h"
 #include "src/node/work/runner.h"
 
 namespace kraken::backend {
@@ -22,8 +22,8 @@ namespace kraken::tasks {
 
 class BackendRepair {
  public:
-  BackendRepair(metadata::Client& metadata, const backend::Backends& backends, metadata::ManifestReader read)
-      : metadata_(metadata), backends_(backends), read_(std::move(read)) {}
+  BackendRepair(catalog::Catalog& catalog, const backend::Backends& backends)
+      : catalog_(catalog), backends_(backends) {}
 
   /// kConflict: one runs. `dry_run`: nothing is changed.
   net::Task<> start(jobs::Runner& runner, std::string by, bool dry_run);
@@ -48,9 +48,9 @@ class BackendRepair {
   net::Task<void> compare_tag(Repository repository, metadata::state::NamedTag tag, bool dry_run);
   std::uint64_t& count(const char* name) { return last_->record.counts[name]; }
 
-  metadata::Client& metadata_;
+  catalog::Catalog& catalog_;
+  metadata::Client& metadata_ = catalog_.metadata();
   const backend::Backends& backends_;
-  const metadata::ManifestReader read_;
   std::shared_ptr<jobs::Run> last_;
 };
 

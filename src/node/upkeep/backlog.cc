@@ -47,7 +47,7 @@ net::Task<void> Backlog::run_page(metadata::ShardId shard, std::uint32_t limit) 
   shards_.at(shard).is_added = false;
   // Of all kinds: a read that passes over the others has no bound.
   metadata::state::ListTasks query{.runnable = true, .kind = {}, .after = shards_.at(shard).after, .limit = limit};
-  auto listed = co_await metadata_.list_tasks(shard, query);
+  auto listed = co_await metadata_.tasks.list(shard, query);
   Result<> done;
   if (listed) {
     if (!listed->tasks.empty()) query.after = listed->tasks.back().key;

@@ -5,11 +5,10 @@
 #include "src/base/human.h"
 #include "src/base/log.h"
 #include "src/node/blobs/upkeep/evictable.h"
-#include "src/node/metadata/catalog.h"
+#include "src/node/catalog/lookup.h"
 #include "src/node/metadata/client_ask.h"
 #include "src/node/metadata/image.h"
 #include "src/node/metadata/pages.h"
-#include "src/node/metadata/protected_tags.h"
 #include "src/node/metadata/settings.h"
 
 namespace kraken::tasks {
@@ -50,11 +49,11 @@ net::Task<std::string> CacheExpiry::why_kept(Use use) const {
   for (const TagName& tag : use.tags) names.push_back({repository, tag});
   for (const ImageName& name : names) {
     if (pins.contains(name.str())) co_return name.str() + " is pinned";
-    const auto protection = metadata_.protection(repository, name.tag);
+    const auto protection = catalog_.protection(repository, name.tag);
     if (name.tag && (protection.from_delete || protection.from_overwrite)) co_return name.str() + " is protected";
   }
   for (const Digest& subject : subjects_of(use)) {
-    KR_CO_TRY(const auto found, co_await metadata_.get_manifest(repository, subject));
+    KR_CO_TRY(const auto found, co_await metadata_.manifests.get(repository, subject));
     if (found.row) co_return fmt::format("{} is attached to {}", names.back().str(), subject.str());
   }
   co_return "";
@@ -66,7 +65,7 @@ net::Task<CacheExpiry::Layers> CacheExpiry::layers_of(Use use) const {
   bool has_any = false;
   std::vector<Digest> held;
   for (const Digest& digest : parts.blobs) {
-    KR_CO_TRY(const auto blob, co_await metadata_.get_blob(digest, false, Read::kLocal));
+    KR_CO_TRY(const auto blob, co_await metadata_.blobs.get(digest, false, Read::kLocal));
     has_lost |= blob.row && !blob.readable();
     has_any |= blob.readable();
     if (blob.readable() && blob.row->size > blobs::kSmallBlobBytes) held.push_back(digest);
@@ -76,7 +75,7 @@ net::Task<CacheExpiry::Layers> CacheExpiry::layers_of(Use use) const {
     return std::ranges::count(parts.manifests, ref.manifest, &metadata::ImageParts::Part::digest) > 0;
   };
   for (const Digest& digest : held) {
-    KR_CO_TRY(const auto needs, co_await metadata_.get_needs(digest));
+    KR_CO_TRY(const auto needs, co_await metadata_.blobs.get_needs(digest));
     if (std::ranges::all_of(needs.refs, is_own)) co_return Layers::kUsable;
   }
   co_return Layers::kEvicted;
@@ -123,7 +122,7 @@ net::Task<> CacheExpiry::expire(jobs::Run& run, metadata::ShardId shard) const {
     for (const Use& use : page.manifests) {
       const auto& [repository, manifest] = use.name;
       if (!run.record.dry_run) {
-        const auto imported = co_await metadata::import_stored_parts(metadata_, repository, use.row);
+        const auto imported = co_await catalog::import_stored_parts(catalog_, repository, use.row);
         if (!imported && imported.error().code == Code::kCancelled) co_return imported;
         if (!imported) continue;  // forgetting the index would leave its layers behind
       }
@@ -157,7 +156,7 @@ net::Task<std::vector<CacheExpiry::Use>> CacheExpiry::list_cached(Repository rep
 }
 
 net::Task<> CacheExpiry::clear_tombstones(ImageName name) const {
-  const bool is_upstreams = !metadata::check_writable(metadata_, name.repository);
+  const bool is_upstreams = !catalog_.check_writable(name.repository);
   const auto hides_upstream = [&](const state::Provenance& deleted) { return is_upstreams || deleted.is_cached(); };
   if (name.tag) {
     const state::GetTag query{name.repository, *name.tag};
@@ -165,9 +164,9 @@ net::Task<> CacheExpiry::clear_tombstones(ImageName name) const {
               co_await ask(metadata_, metadata_.shards().of(name.repository), query, Read::kLinearizable));
     if (!tag.row || !tag.row->tombstone || !hides_upstream(tag.row->provenance)) co_return Result<>();
     KR_CO_CHECK(co_await clear_tombstones({name.repository, std::nullopt, tag.row->digest}));
-    co_return co_await metadata_.clear_tombstone(name.repository, *name.tag, tag.row->revision);
+    co_return co_await metadata_.tags.clear_tombstone(name.repository, *name.tag, tag.row->revision);
   }
-  KR_CO_TRY(const auto found, co_await metadata_.get_manifest(name.repository, name.digest));
+  KR_CO_TRY(const auto found, co_await metadata_.manifests.get(name.repository, name.digest));
   if (found.tombstone && hides_upstream(found.tombstone->provenance))
     KR_CO_CHECK(co_await metadata_.propose(
         state::ClearTombstone{name.repository, std::nullopt, name.digest, found.tombstone->revision}));
@@ -175,8 +174,8 @@ net::Task<> CacheExpiry::clear_tombstones(ImageName name) const {
 }
 
 net::Task<bool> CacheExpiry::drop_misplaced(QualifiedTag name) const {
-  if (metadata::check_writable(metadata_, name.repository)) co_return false;
-  KR_CO_TRY(const auto found, co_await metadata_.get_tag(name.repository, name.tag));
+  if (catalog_.check_writable(name.repository)) co_return false;
+  KR_CO_TRY(const auto found, co_await metadata_.tags.get(name.repository, name.tag));
   if (!found.row || found.row->provenance.is_imported()) co_return false;
   KR_CO_CHECK(co_await metadata::may_delete(metadata_, name.repository, name.tag));
   const state::DeleteTag deletion{.repository = name.repository,
@@ -219,14 +218,14 @@ net::Task<std::uint64_t> CacheExpiry::drop(std::string name) const {
         if (!is_orphan) kept = reason;
         continue;
       }
-      KR_CO_CHECK(co_await metadata::import_stored_parts(metadata_, repository, use.row));
+      KR_CO_CHECK(co_await catalog::import_stored_parts(catalog_, repository, use.row));
       KR_CO_TRY(const auto outcome, co_await metadata_.propose(state::ForgetCached{repository, digest, {}}));
       if (outcome.done()) gone.insert(digest);
       freed.insert(use.row.references.begin(), use.row.references.end());
     }
   }
   if (root && kept.empty() && !gone.contains(*root)) {
-    KR_CO_TRY(const auto left, co_await metadata_.get_manifest(repository, *root));
+    KR_CO_TRY(const auto left, co_await metadata_.manifests.get(repository, *root));
     if (left.row)
       kept = name + (left.row->provenance.is_cached() ? " is part of an index" : " is not cached from an upstream");
   }

@@ -2,6 +2,7 @@
 // Forgets cached images that nobody pulls (docs/guides/pull-through-cache.md). They leave no tombstone, so the next
 // pull imports them again. Threads: any loop. The client outlives it.
 
+#include "src/node/catalog/catalog.h"
 #include "src/node/upkeep/cache_pins.h"
 #include "src/node/work/run.h"
 
@@ -20,7 +21,7 @@ class CacheExpiry {
     /// Asks the upstream whether a pull of the image would succeed.
     std::function<net::Task<bool>(const metadata::state::ManifestUse&)> can_fetch = nullptr;  // null: there is none
   };
-  CacheExpiry(Options options, metadata::Client& metadata) : options_(std::move(options)), metadata_(metadata) {}
+  CacheExpiry(Options options, catalog::Catalog& catalog) : options_(std::move(options)), catalog_(catalog) {}
 
   bool is_on() const { return !options_.is_disabled && options_.can_fetch != nullptr; }
   /// For a cluster that has just formed. An upgraded one has no default.
@@ -61,7 +62,8 @@ class CacheExpiry {
   net::Task<bool> drop_misplaced(QualifiedTag name) const;
 
   const Options options_;
-  metadata::Client& metadata_;
+  catalog::Catalog& catalog_;
+  metadata::Client& metadata_ = catalog_.metadata();
 };
 
 }  // namespace kraken::tasks

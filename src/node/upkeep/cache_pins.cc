@@ -1,6 +1,7 @@
 #include "src/node/upkeep/cache_pins.h"
 
-#include "src/node/metadata/catalog.h"
+#include "src/node/catalog/backends/backend_importer.h"
+#include "src/node/catalog/lookup.h"
 #include "src/node/metadata/image.h"
 #include "src/node/metadata/lost.h"
 #include "src/node/metadata/settings.h"
@@ -27,16 +28,17 @@ Result<ImageName> ImageName::parse(std::string_view text) {
 
 net::Task<std::optional<Digest>> resolve_image(metadata::Client& metadata, ImageName name) {
   if (!name.tag) co_return name.digest;
-  KR_CO_TRY(const auto found, co_await metadata.get_tag(name.repository, *name.tag));
+  KR_CO_TRY(const auto found, co_await metadata.tags.get(name.repository, *name.tag));
   co_return found.row ? std::optional(found.row->digest) : std::nullopt;
 }
 
-net::Task<> pin_image(metadata::Client& metadata, ImageName name) {
-  if (name.tag) KR_CO_CHECK(co_await metadata::prepare_tag_change(metadata, name.repository, *name.tag));
+net::Task<> pin_image(catalog::Catalog& catalog, ImageName name) {
+  metadata::Client& metadata = catalog.metadata();
+  if (name.tag) KR_CO_CHECK(co_await catalog::prepare_tag_change(catalog, name.repository, *name.tag));
   KR_CO_TRY(const auto digest, co_await resolve_image(metadata, name));
   if (!digest) co_return fail(Code::kNotFound, "{} not found", name.str());
   KR_CO_TRY(const auto found,
-            co_await metadata::find_manifest(metadata, name.repository, *digest, metadata::Intent::kChange));
+            co_await catalog::find_manifest(catalog, name.repository, *digest, catalog::Intent::kChange));
   if (!found.row) co_return fail(Code::kNotFound, "{} not found", name.str());
   if (!found.row->provenance.is_cached())
     co_return fail(Code::kInvalidArgument, "{} is not cached from an upstream, so it does not expire", name.str());
@@ -44,7 +46,7 @@ net::Task<> pin_image(metadata::Client& metadata, ImageName name) {
   if (pins.size() >= kPinsMax && !pins.contains(name.str()))
     co_return fail(Code::kTooLarge, "the limit of {} pins is reached; unpin some, or push the image", kPinsMax);
   // So that every node knows the layers once it hears of the pin. During an outage, PinKeeper catches up.
-  std::ignore = co_await metadata::parts_of(metadata, name.repository, *digest);
+  std::ignore = co_await catalog::parts_of(catalog, name.repository, *digest);
   KR_CO_CHECK(co_await metadata.settings().put(kPins.of(name.str()), ""));
   co_return Result<>();
 }
@@ -90,25 +92,27 @@ net::Task<std::set<Digest>> pinned_blobs(metadata::Client& metadata) {
   co_return blobs;
 }
 
-net::Task<> import_pinned(metadata::Client& metadata, Repository repository, Digest root) {
-  KR_CO_CHECK(co_await metadata::parts_of(metadata, repository, root));
-  KR_CO_CHECK(co_await metadata.options().importer->referrers(repository, root));
+net::Task<> import_pinned(catalog::Catalog& catalog, Repository repository, Digest root) {
+  metadata::Client& metadata = catalog.metadata();
+  KR_CO_CHECK(co_await catalog::parts_of(catalog, repository, root));
+  KR_CO_CHECK(co_await catalog.importer()->referrers(repository, root));
   for (const char* suffix : {"", ".sig", ".att", ".sbom"}) {
     KR_CO_TRY(const auto tag, TagName::parse("sha256-" + root.hex() + suffix));
-    KR_CO_TRY(const auto found, co_await metadata::find_tag(metadata, repository, tag, metadata::Intent::kChange));
-    if (found.row) KR_CO_CHECK(co_await metadata::parts_of(metadata, repository, found.row->digest));
+    KR_CO_TRY(const auto found, co_await catalog::find_tag(catalog, repository, tag, catalog::Intent::kChange));
+    if (found.row) KR_CO_CHECK(co_await catalog::parts_of(catalog, repository, found.row->digest));
   }
   KR_CO_CHECK(co_await metadata.propose(metadata::state::NoteReferrersCached{repository, root}));
   co_return Result<>();
 }
 
-net::Task<> fetch_pinned(metadata::Client& metadata, Repository repository, Digest root) {
+net::Task<> fetch_pinned(catalog::Catalog& catalog, Repository repository, Digest root) {
+  metadata::Client& metadata = catalog.metadata();
   KR_CO_TRY(const auto wanted, co_await blobs_of_pin(metadata, repository, root));
   Result<> missing;
   for (const Digest& digest : wanted) {
-    KR_CO_TRY(const auto found, co_await metadata.get_blob(digest, false, metadata::Read::kLocal));
+    KR_CO_TRY(const auto found, co_await metadata.blobs.get(digest, false, metadata::Read::kLocal));
     if (found.readable() && !metadata::is_lost(*found.row)) continue;
-    const auto fetched = co_await metadata.options().importer->blob(repository, digest);
+    const auto fetched = co_await catalog.importer()->blob(repository, digest);
     if (!fetched && fetched.error().code != Code::kNotFound) co_return fetched;
     if (!fetched) missing = fetched;
   }

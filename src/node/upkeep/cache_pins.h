@@ -3,6 +3,7 @@
 
 #include <set>
 
+#include "src/node/catalog/catalog.h"
 #include "src/node/metadata/client.h"
 
 namespace kraken::tasks {
@@ -21,7 +22,7 @@ struct ImageName {
 net::Task<std::optional<Digest>> resolve_image(metadata::Client& metadata, ImageName name);
 
 /// A pinned tag keeps whichever image it points to. Imports the manifest if necessary.
-net::Task<> pin_image(metadata::Client& metadata, ImageName name);
+net::Task<> pin_image(catalog::Catalog& catalog, ImageName name);
 /// Whether it was pinned.
 net::Task<bool> unpin_image(metadata::Client& metadata, ImageName name);
 net::Task<std::set<std::string>> list_pins(metadata::Client& metadata, std::string prefix = {});
@@ -30,11 +31,11 @@ net::Task<std::set<Digest>> blobs_of_pin(metadata::Client& metadata, Repository 
 /// The same for all pins.
 net::Task<std::set<Digest>> pinned_blobs(metadata::Client& metadata);
 
-// These two complete a pinned image. REQUIRES: the client has an importer.
+// These two complete a pinned image. REQUIRES: the catalog has an importer.
 
 /// Imports the image's platforms and signatures, as far as its upstream has them.
-net::Task<> import_pinned(metadata::Client& metadata, Repository repository, Digest root);
+net::Task<> import_pinned(catalog::Catalog& catalog, Repository repository, Digest root);
 /// Fetches the blobs that the nodes lack. kNotFound, after all others, if the upstream lacks one too.
-net::Task<> fetch_pinned(metadata::Client& metadata, Repository repository, Digest root);
+net::Task<> fetch_pinned(catalog::Catalog& catalog, Repository repository, Digest root);
 
 }  // namespace kraken::tasks

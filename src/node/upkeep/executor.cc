@@ -242,7 +242,7 @@ net::Task<void> Executor::Impl::look_now(ShardId shard) {
   int pages_passed = 0;  // that the next look reads again
   for (int page = 0; page < kPagesMax; ++page) {
     if (const auto found = led.find(shard); pages_passed > 0 && found != led.end()) found->second.rest_until = now() + pages_passed * kRestForPage;
-    KR_CO_TRY(const auto answer, co_await metadata.list_tasks(shard, query));
+    KR_CO_TRY(const auto answer, co_await metadata.tasks.list(shard, query));
     for (const Task& task : answer.tasks) {
       const Backlog::Place before = std::exchange(query.after, task.key);
       if (const auto backlog = backlogs.find(task.row.kind); backlog != backlogs.end()) {
@@ -301,7 +301,7 @@ net::Task<bool> Executor::Impl::answers(std::string label) {
   if (const auto known = probes.find(label); known != probes.end() && now() - known->second.at < options.probe_interval) {
     co_return known->second.up;
   }
-  auto id = co_await blobs.peers.store_id(label);
+  auto id = co_await blobs.peers.look(label);
   if (!id && id.error().code == Code::kCancelled) co_return std::unexpected(std::move(id).error());
   probes[label] = {.at = now(), .up = id.has_value()};
   co_return id.has_value();
@@ -394,13 +394,13 @@ net::Task<void> Executor::Impl::collect(ShardId shard, Backlog::Page page) {
   if (options.collects && !metadata.references_lost() && metadata.pauses().deletion.empty()) co_return co_await blobs.collector.collect(std::move(page));
   const Duration delay = options.collects ? std::clamp<Duration>(metadata.options().hold, options.look_interval, kCollectLater) : kCollectLater;
   std::vector<net::Task<void>> moves;
-  for (const Task& task : page) moves.push_back(metadata.postpone_task(shard, task.key, task.row.revision, delay, ""));
+  for (const Task& task : page) moves.push_back(metadata.tasks.postpone(shard, task.key, task.row.revision, delay, ""));
   co_return co_await propose_all(std::move(moves));
 }
 
 net::Task<void> Executor::Impl::finish(ShardId shard, Backlog::Page page) {
   std::vector<net::Task<void>> ends;
-  for (const Task& task : page) ends.push_back(metadata.finish_task(shard, task.key, task.row.revision));
+  for (const Task& task : page) ends.push_back(metadata.tasks.finish(shard, task.key, task.row.revision));
   return propose_all(std::move(ends));
 }
 
@@ -441,7 +441,7 @@ net::Task<void> Executor::Impl::copy(Due due) {
     }
   }
   if (!failed && silent.empty()) {
-    auto finished = co_await metadata.finish_task(shard, task.key, task.row.revision);
+    auto finished = co_await metadata.tasks.finish(shard, task.key, task.row.revision);
     if (!finished && finished.error().code == Code::kNotFound) co_return Result<>();
     co_return finished;
   }

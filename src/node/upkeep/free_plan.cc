@@ -1,8 +1,8 @@
 #include "src/node/upkeep/free_plan.h"
 
 #include "src/net/parallel.h"
+#include "src/node/metadata/deleted_tags.h"
 #include "src/node/metadata/pages.h"
-#include "src/node/metadata/undelete.h"
 #include "src/node/upkeep/untagged.h"
 
 namespace kraken::tasks {
@@ -19,13 +19,13 @@ net::Task<std::vector<Digest>> FreePlan::add_untagged(Repository repository) {
 }
 
 net::Task<std::optional<std::uint64_t>> FreePlan::freed_bytes(Digest digest) {
-  KR_CO_TRY(const auto users, co_await metadata_.get_users(digest));
+  KR_CO_TRY(const auto users, co_await metadata_.blobs.get_users(digest));
   const auto still_needs = [&](const auto& user) {
     return user.has_pushed && !released_.contains({user.repository, digest});
   };
   if (!is_only_in(pattern_, users) || std::ranges::any_of(users, still_needs)) co_return std::nullopt;
   // Those of cached images count too. Only the first are listed, so they do not replace the test above.
-  KR_CO_TRY(const auto needs, co_await metadata_.get_needs(digest));
+  KR_CO_TRY(const auto needs, co_await metadata_.blobs.get_needs(digest));
   const auto stays = [&](const auto& ref) { return !manifests_.contains({ref.repository, ref.manifest}); };
   if (!needs.row || needs.row->state == metadata::BlobState::kArriving ||
       (needs.collection && needs.collection->is_kept) || std::ranges::any_of(needs.refs, stays))

@@ -22,7 +22,7 @@ net::Task<bool> collect(metadata::Client& metadata, Collector collector, DueGarb
   const auto collected = co_await std::move(collecting);
   const Code code = collected ? Code::kInternal : collected.error().code;
   if (!collected && code != Code::kNotFound && code != Code::kConflict) co_return std::unexpected(collected.error());
-  KR_CO_TRY(const auto found, co_await metadata.get_blob(digest));
+  KR_CO_TRY(const auto found, co_await metadata.blobs.get(digest));
   co_return due.goes ? !found.row : found.row && found.row->state == BlobState::kCondemned;
 }
 
@@ -41,7 +41,7 @@ net::Task<void> shorten_hold(metadata::Client& metadata, Digest digest, Duration
 
 net::Task<void> end_hold_if_only_in(metadata::Client& metadata, Digest digest, const RepositoryPattern& pattern,
                                     std::set<Digest>& ended) {
-  KR_CO_TRY(const auto users, co_await metadata.get_users(digest));
+  KR_CO_TRY(const auto users, co_await metadata.blobs.get_users(digest));
   if (!is_only_in(pattern, users)) {
     for (const auto& user : users)
       if (pattern.matches(user.repository))
@@ -79,7 +79,7 @@ net::Task<void> await_released(metadata::Client& metadata, metadata::ShardId sha
   KR_CO_TRY(const Duration began, co_await metadata.tick(shard));
   for (const MonotonicTime end = system_clock().monotonic() + std::chrono::minutes(10);
        system_clock().monotonic() < end;) {
-    KR_CO_TRY(const auto page, co_await metadata.list_tasks(shard, query, Read::kLinearizable));
+    KR_CO_TRY(const auto page, co_await metadata.tasks.list(shard, query, Read::kLinearizable));
     if (page.tasks.empty() || page.tasks.front().key.due > began) co_return Result<>();
     KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(500)));
   }
@@ -100,7 +100,7 @@ net::Task<void> free_now(metadata::Client& metadata, metadata::ShardId shard, Re
         changes.push_back(end_hold_if_only_in(metadata, blob.digest, pattern, chosen));
     for (const auto& done : co_await net::parallel(std::move(changes), kAtOnce)) KR_CO_CHECK(done);
     for (int pass = 0; pass < kPassesMax && !chosen.empty(); ++pass) {
-      KR_CO_TRY(const auto current, co_await metadata.list_unneeded(shard, query, Read::kLinearizable));
+      KR_CO_TRY(const auto current, co_await metadata.blobs.list_unneeded(shard, query, Read::kLinearizable));
       std::vector<DueGarbage> due;
       for (const auto& blob : current.blobs)
         if (chosen.contains(blob.digest) && (blob.condemned_at || blob.task->due <= current.now))

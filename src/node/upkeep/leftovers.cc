@@ -41,7 +41,7 @@ net::Task<> Leftovers::remove_kind(jobs::Run& run, metadata::ShardId shard, Kind
 net::Task<bool> Leftovers::is_needed_elsewhere(Kind kind, state::RawRow row) const {
   if (kind == Kind::kAlias) {
     KR_CO_TRY(const auto alias, state::kAliases.decode(row.value));
-    KR_CO_TRY(const auto needs, co_await metadata_.get_needs(alias.content));
+    KR_CO_TRY(const auto needs, co_await metadata_.blobs.get_needs(alias.content));
     co_return needs.row || !needs.refs.empty();
   }
   if (backends_ == nullptr || (kind != Kind::kTagTombstone && kind != Kind::kManifestTombstone)) co_return false;
@@ -78,7 +78,7 @@ net::Task<> Leftovers::advance_expiry_tasks(metadata::ShardId shard) const {
     KR_CO_TRY(const auto page, co_await pages.next());
     for (const auto& [key, task] : page.tasks) {
       if (page.now - task.created < std::max(deletes_kept_, metadata_.remembers())) co_return Result<>();
-      if (key.due > page.now) KR_CO_CHECK(co_await metadata_.postpone_task(shard, key, task.revision, {}, ""));
+      if (key.due > page.now) KR_CO_CHECK(co_await metadata_.tasks.postpone(shard, key, task.revision, {}, ""));
     }
   }
   co_return Result<>();

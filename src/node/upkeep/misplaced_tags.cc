@@ -51,7 +51,7 @@ net::Task<MisplacedTags::Found> MisplacedTags::scan() const {
 net::Task<> MisplacedTags::scan_below(std::string prefix, Found& found) const {
   constexpr std::uint32_t kRepositoriesPerPage = 100;
   for (std::string after = prefix;;) {
-    KR_CO_TRY(const auto page, co_await metadata_.list_repositories(after, kRepositoriesPerPage));
+    KR_CO_TRY(const auto page, co_await metadata_.tags.list_repositories(after, kRepositoriesPerPage));
     for (const Repository& repository : page.repositories) {
       after = repository.str();
       if (!after.starts_with(prefix)) co_return Result<>();
@@ -88,7 +88,7 @@ net::Task<bool> MisplacedTags::are_in(Repository repository) const {
 net::Task<bool> MisplacedTags::has_any_gone() const {
   const Found named = found();
   for (const QualifiedTag& name : named.first) {
-    KR_CO_TRY(const auto now, co_await metadata_.get_tag(name.repository, name.tag, metadata::Read::kLocal));
+    KR_CO_TRY(const auto now, co_await metadata_.tags.get(name.repository, name.tag, metadata::Read::kLocal));
     if (!now.row || now.row->provenance.is_imported()) co_return true;
   }
   co_return false;

@@ -13,9 +13,9 @@ constexpr Duration kImportInterval = std::chrono::hours(6);  // for new signatur
 
 }  // namespace
 
-PinKeeper::PinKeeper(metadata::Client& metadata, metadata::SettingsFollower& settings, std::function<void()> on_more,
+PinKeeper::PinKeeper(catalog::Catalog& catalog, metadata::SettingsFollower& settings, std::function<void()> on_more,
                      jobs::Leadership& leadership, net::Workers& workers, net::Loop& loop)
-    : metadata_(metadata),
+    : catalog_(catalog),
       settings_(settings),
       on_more_(std::move(on_more)),
       leadership_(leadership),
@@ -75,14 +75,14 @@ net::Task<> PinKeeper::complete_all() {
 net::Task<> PinKeeper::complete(std::string pin) {
   KR_CO_TRY(const auto name, ImageName::parse(pin));
   KR_CO_TRY(const auto root, co_await resolve_image(metadata_, name));
-  if (!root || metadata_.options().importer == nullptr) co_return Result<>();
+  if (!root || catalog_.importer() == nullptr) co_return Result<>();
   Result<> result;
   if (const std::string key = name.repository.str() + root->str(); !imported_.find(key, system_clock().wall())) {
-    result = co_await import_pinned(metadata_, name.repository, *root);
+    result = co_await import_pinned(catalog_, name.repository, *root);
     const WallTime now = system_clock().wall();
     if (result) imported_.add(key, true, now + kImportInterval, now);
   }
-  KR_CO_CHECK(co_await fetch_pinned(metadata_, name.repository, *root));
+  KR_CO_CHECK(co_await fetch_pinned(catalog_, name.repository, *root));
   co_return result;
 }
 

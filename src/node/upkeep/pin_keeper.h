@@ -11,6 +11,7 @@
 #include "src/base/problems.h"
 #include "src/base/ttl_cache.h"
 #include "src/net/loop.h"
+#include "src/node/catalog/catalog.h"
 #include "src/node/metadata/settings_follower.h"
 #include "src/node/upkeep/cache_pins.h"
 #include "src/node/work/leadership.h"
@@ -20,7 +21,7 @@ namespace kraken::tasks {
 class PinKeeper {
  public:
   /// `on_more` is called when further blobs have become pinned.
-  PinKeeper(metadata::Client& metadata, metadata::SettingsFollower& settings, std::function<void()> on_more,
+  PinKeeper(catalog::Catalog& catalog, metadata::SettingsFollower& settings, std::function<void()> on_more,
             jobs::Leadership& leadership, net::Workers& workers, net::Loop& loop);
 
   bool is_pinned(const Digest& digest) const;
@@ -31,7 +32,8 @@ class PinKeeper {
   net::Task<> complete_all();
   net::Task<> complete(std::string pin);
 
-  metadata::Client& metadata_;
+  catalog::Catalog& catalog_;
+  metadata::Client& metadata_ = catalog_.metadata();
   metadata::SettingsFollower& settings_;
   const std::function<void()> on_more_;
   const jobs::Leadership& leadership_;

@@ -1,5 +1,7 @@
 #include "src/node/upkeep/protection.h"
 
+#include "src/node/catalog/policy.h"
+
 namespace kraken::tasks {
 
 Result<Protection> Protection::make(const std::vector<config::ProtectRule>& rules) {
@@ -12,9 +14,8 @@ Result<Protection> Protection::make(const std::vector<config::ProtectRule>& rule
   return made;
 }
 
-metadata::ClientOptions::Protection Protection::of(const Repository& repository,
-                                                   const std::optional<TagName>& tag) const {
-  metadata::ClientOptions::Protection from;
+catalog::Protection Protection::of(const Repository& repository, const std::optional<TagName>& tag) const {
+  catalog::Protection from;
   for (const Rule& rule : rules_) {
     if (!rule.repositories.matches(repository) || (tag && !rule.tags.matches(*tag))) continue;
     from.from_overwrite = from.from_overwrite || rule.from.from_overwrite;

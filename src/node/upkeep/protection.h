@@ -1,10 +1,11 @@
 #pragma once
-// `protect` of the configuration, as metadata::Client asks it. Threads: any, after make().
+// `protect` of the configuration, as the catalog asks it. Threads: any, after make().
 
 #include <optional>
 #include <vector>
 
 #include "config/retention.h"
+#include "src/node/catalog/policy.h"
 #include "src/node/metadata/client.h"
 #include "src/node/upkeep/name_patterns.h"
 
@@ -15,13 +16,13 @@ class Protection {
   static Result<Protection> make(const std::vector<config::ProtectRule>& rules);
   bool empty() const { return rules_.empty(); }
   /// Without a tag: what any of the repository's may be protected from.
-  metadata::ClientOptions::Protection of(const Repository& repository, const std::optional<TagName>& tag) const;
+  catalog::Protection of(const Repository& repository, const std::optional<TagName>& tag) const;
 
  private:
   struct Rule {
     RepositoryPatterns repositories;
     TagPattern tags;
-    metadata::ClientOptions::Protection from;
+    catalog::Protection from;
   };
   std::vector<Rule> rules_;
 };

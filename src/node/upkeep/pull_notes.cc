@@ -76,13 +76,13 @@ net::Task<void> PullNotes::resolve_manifests() {
       next = std::move(manifests_.front());
       manifests_.pop_front();
     }
-    const auto names = co_await metadata_.get_names(next.repository, next.manifest);
+    const auto names = co_await metadata_.manifests.get_names(next.repository, next.manifest);
     if (!names) {
       const std::scoped_lock lock(mutex_);
       manifests_.push_back(std::move(next));
       co_return std::unexpected(names.error());
     }
-    if (names->tags.empty() && metadata_.options().importer != nullptr) {
+    if (names->tags.empty() && options_.has_backends) {
       auto& batch = untagged_[metadata_.shards().of(next.repository)];
       batch.push_back(next);
       if (batch.size() == kPulledMax) KR_CO_CHECK(co_await write_untagged());

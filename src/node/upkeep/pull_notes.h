@@ -31,6 +31,7 @@ class PullNotes {
     Duration day = std::chrono::hours(24);              // in which a tag is written once
     std::size_t waiting_max = 100'000;                  // tags; a pull of another one is forgotten
     std::size_t written_max = 500'000;                  // tags that are remembered, so as not to write them again
+    bool has_backends = false;                          // pulls of untagged manifests are then noted too
   };
   /// Stopping `workers` writes what waits, unless that takes too long.
   PullNotes(Options options, metadata::Client& metadata, net::Workers& workers, net::Loop& loop);

@@ -70,12 +70,12 @@ net::Task<std::optional<Duration>> Purge::run(Due due) {
 net::Task<void> Purge::step(Due due) {
   const auto& [key, row] = due.task;
   const bool has_waited = row.revision != key.index;  // nothing but the last line of this writes such a task again
-  if (has_waited) co_return co_await metadata_.finish_task(due.shard, key, row.revision);
+  if (has_waited) co_return co_await metadata_.tasks.finish(due.shard, key, row.revision);
 
   if (const backend::Place* const place = purged_place(row.target)) {
     KR_CO_TRY(const bool may_delete, co_await is_own(*place));
     // Another leader may have done all this long ago, and the blob may be there anew.
-    KR_CO_TRY(const auto standing, co_await metadata_.get_purge(row.digest, row.target));
+    KR_CO_TRY(const auto standing, co_await metadata_.blobs.get_purge(row.digest, row.target));
     if (standing != key) co_return Result<>();
     if (may_delete) {
       auto removed = co_await place->backend->remove(place->layout.blob("", row.digest));
@@ -83,7 +83,7 @@ net::Task<void> Purge::step(Due due) {
       if (!removed && removed.error().code != Code::kUnsupported) co_return removed;
     }
   }
-  co_return co_await metadata_.postpone_task(due.shard, key, row.revision, late_max_, "");
+  co_return co_await metadata_.tasks.postpone(due.shard, key, row.revision, late_max_, "");
 }
 
 RaisedProblems Purge::find_problems() const {

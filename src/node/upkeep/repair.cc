@@ -89,8 +89,8 @@ Duration Repair::Impl::until_due() const {
   return left <= Duration::zero() ? net::Worker::kAtOnce : std::max<Duration>(left, std::chrono::milliseconds(5));
 }
 
-net::Task<blobs::Peers::Seen> Repair::Impl::look_at(std::string label) {
-  if (label == blobs.self()) co_return blobs::Peers::Seen{.store = blobs.store_id(), .evicts = blobs.disk.evicts()};
+net::Task<api::StoreState> Repair::Impl::look_at(std::string label) {
+  if (label == blobs.self()) co_return api::StoreState{.store = blobs.store_id(), .evicts = blobs.disk.evicts()};
   co_return co_await net::with_deadline(kProbeTimeout, blobs.peers.look(std::move(label)));
 }
 
@@ -139,7 +139,7 @@ net::Task<void> Repair::Impl::probe() {
 
 net::Task<bool> Repair::Impl::is_abandoned(Digest digest) {
   constexpr std::size_t kRememberedMax = 10'000;
-  KR_CO_TRY(const auto needs, co_await metadata.get_needs(digest));
+  KR_CO_TRY(const auto needs, co_await metadata.blobs.get_needs(digest));
   if (!needs.refs.empty() && lost_from_images.size() < kRememberedMax) lost_from_images.insert(digest);
   // A recent upload may still be waiting for its manifest.
   const bool is_recent = std::ranges::any_of(needs.marks, [&](const auto& mark) { return mark.row.deadline > needs.now; });
@@ -148,7 +148,7 @@ net::Task<bool> Repair::Impl::is_abandoned(Digest digest) {
 
 net::Task<bool> Repair::Impl::is_lost(Digest digest) {
   const auto ring = blobs.ring();
-  KR_CO_TRY(const auto found, co_await metadata.get_blob(digest, false, metadata::Read::kLocal));
+  KR_CO_TRY(const auto found, co_await metadata.blobs.get(digest, false, metadata::Read::kLocal));
   const auto& row = found.row;
   if (!row || !plan_for(digest, *row, ring->owners(digest, blobs.max_replica()), *ring, live()).has_no_copy()) co_return false;
   const auto abandoned = co_await is_abandoned(digest);

@@ -74,7 +74,7 @@ net::Task<void> Repair::Impl::act(std::shared_ptr<Led> state, Todo todo, std::sh
 net::Task<void> Repair::Impl::act_now(Digest digest) {
   for (int round = 0; round < kRounds; ++round) {
     const auto ring = blobs.ring();
-    KR_CO_TRY(const auto found, co_await metadata.get_blob(digest));
+    KR_CO_TRY(const auto found, co_await metadata.blobs.get(digest));
     if (!found.row) co_return Result<>();
     const metadata::BlobRow& row = *found.row;
     const std::vector<std::string> owners = ring->owners(digest, blobs.max_replica());
@@ -141,7 +141,7 @@ net::Task<void> Repair::Impl::let_go(std::string label, Digest digest, std::uint
   if (label == blobs.self()) {
     left = co_await blobs.replicas.let_go_here(digest, epoch);
   } else {
-    left = co_await blobs.peers.let_go(label, digest, epoch);
+    left = co_await blobs.peers.command(label, api::kBetweenNodes.let_go({digest, epoch}));
   }
   if (left) {
     ++let_go_done;
@@ -158,21 +158,21 @@ net::Task<void> Repair::Impl::forget(Digest digest, metadata::Holder holder, std
     if (at && at->store == holder.store) co_return Result<>();
     if (at) found_gone.insert(holder.store);
   }
-  auto lost = co_await metadata.lost(digest, holder.store, static_cast<std::uint32_t>(owners));
+  auto lost = co_await metadata.blobs.lost(digest, holder.store, static_cast<std::uint32_t>(owners));
   if (lost) log::info("repair.store_lost", "digest={} store={} of={}", digest.str(), holder.store.str(), holder.label);
   if (lost || lost.error().code == Code::kNotFound) co_return Result<>();
   if (lost.error().code != Code::kConflict) co_return std::unexpected(std::move(lost).error());
   // It was the last holder, or is none any more.
-  KR_CO_TRY(const auto found, co_await metadata.get_blob(digest));
+  KR_CO_TRY(const auto found, co_await metadata.blobs.get(digest));
   if (found.row && metadata::worth_of(*found.row) != metadata::Worth::kRequired) {
     // Its upstream has it, so the record ends as after an eviction.
-    KR_CO_TRY(auto users, co_await metadata.get_users(digest));
+    KR_CO_TRY(auto users, co_await metadata.blobs.get_users(digest));
     const metadata::state::Evict evict{digest, holder.store, found.row->generation, std::move(users), found.row->backends};
     KR_CO_TRY(const auto outcome, co_await metadata.propose(evict));
     if (outcome.done()) co_return Result<>();
     co_return std::unexpected(metadata::state::error_of(outcome, "forgetting the lost copy of " + digest.str()));
   }
-  auto marked = co_await metadata.suspect(digest, holder.store);
+  auto marked = co_await metadata.blobs.suspect(digest, holder.store);
   if (marked) {
     log::error("repair.last_copy_lost", "digest={} store={} of={} what=\"push it again\"", digest.str(), holder.store.str(), holder.label);
     co_return fail(Code::kUnavailable, "blob {}: its last replica was on {}, whose disk is lost", digest.str(), holder.label);

@@ -94,7 +94,7 @@ struct Repair::Impl : std::enable_shared_from_this<Impl> {
   net::Task<void> copy(std::string label, Digest digest, std::uint64_t bytes);
   net::Task<void> let_go(std::string label, Digest digest, std::uint64_t epoch);
   net::Task<void> forget(Digest digest, metadata::Holder holder, std::size_t owners);
-  net::Task<blobs::Peers::Seen> look_at(std::string label);
+  net::Task<api::StoreState> look_at(std::string label);
   void note(RepairEvent event);
   net::Task<RepairProgress> progress(std::uint64_t request, std::uint64_t after, std::string label, std::size_t limit);
   net::Task<std::vector<RepairStep>> preview(std::string label, std::size_t limit);

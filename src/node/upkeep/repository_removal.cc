@@ -4,7 +4,7 @@
 #include <set>
 
 #include "src/net/parallel.h"
-#include "src/node/metadata/catalog.h"
+#include "src/node/catalog/lookup.h"
 #include "src/node/metadata/image.h"
 #include "src/node/metadata/pages.h"
 #include "src/node/upkeep/untagged.h"
@@ -25,9 +25,9 @@ constexpr bool kReleases = false;  // a later pass deletes an index's platforms,
 /// One look at all of it. `left` counts anew.
 class Pass {
  public:
-  Pass(metadata::Client& metadata, const PushLoad& push_load, Repository repository, const RequestInfo& request,
+  Pass(catalog::Catalog& catalog, const PushLoad& push_load, Repository repository, const RequestInfo& request,
        Duration began, MonotonicTime until, Removal& removal, const RemovalProgress& progress)
-      : metadata_(metadata),
+      : catalog_(catalog),
         throttle_(push_load),
         repository_(std::move(repository)),
         request_(request),
@@ -53,7 +53,7 @@ class Pass {
         if (tag.row.time > began_ && !tag.row.provenance.is_imported()) continue;
         // A signature goes in the pass after its image, or stays with it.
         if (const auto subject = metadata::subject_of(tag.tag.str())) {
-          KR_CO_TRY(const auto image, co_await metadata_.get_manifest(repository_, *subject));
+          KR_CO_TRY(const auto image, co_await metadata_.manifests.get(repository_, *subject));
           if (image.row) continue;
         }
         manifests.insert(tag.row.digest);
@@ -85,7 +85,7 @@ class Pass {
   }
 
   net::Task<void> remove(Digest manifest) {
-    const auto tags = co_await metadata_.delete_manifest(repository_, manifest, false, request_, kReleases);
+    const auto tags = co_await catalog_.delete_manifest(repository_, manifest, request_, kReleases);
     if (tags) {
       ++removal_.manifests;
       removal_.tags += *tags;
@@ -111,12 +111,13 @@ class Pass {
   }
 
   net::Task<void> remove_unneeded(Digest manifest) {
-    KR_CO_TRY(const bool has_gone, co_await metadata_.delete_unneeded(repository_, manifest, kReleases));
+    KR_CO_TRY(const bool has_gone, co_await catalog_.delete_unneeded(repository_, manifest, kReleases));
     removal_.manifests += has_gone ? 1 : 0;
     co_return Result<>{};
   }
 
-  metadata::Client& metadata_;
+  catalog::Catalog& catalog_;
+  metadata::Client& metadata_ = catalog_.metadata();
   Throttle throttle_;
   const Repository repository_;
   const RequestInfo& request_;
@@ -128,8 +129,9 @@ class Pass {
 
 }  // namespace
 
-net::Task<RepositoryContent> content_of(metadata::Client& metadata, Repository repository) {
-  const auto imported = co_await metadata::import_repository(metadata, repository);
+net::Task<RepositoryContent> content_of(catalog::Catalog& catalog, Repository repository) {
+  metadata::Client& metadata = catalog.metadata();
+  const auto imported = co_await catalog::import_repository(catalog, repository);
   RepositoryContent content;
   for (auto pages = tag_pages(metadata, repository, kPage); pages.has_next();) {
     KR_CO_TRY(const auto page, co_await pages.next());
@@ -145,17 +147,18 @@ net::Task<RepositoryContent> content_of(metadata::Client& metadata, Repository r
   co_return content;
 }
 
-net::Task<Removal> remove_repository(metadata::Client& metadata, PushLoad push_load, Repository repository,
+net::Task<Removal> remove_repository(catalog::Catalog& catalog, PushLoad push_load, Repository repository,
                                      RequestInfo request, RemovalProgress progress) {
+  metadata::Client& metadata = catalog.metadata();
   Removal removal;
-  const auto imported = co_await metadata::import_repository(metadata, repository);
+  const auto imported = co_await catalog::import_repository(catalog, repository);
   removal.more = !imported && imported.error().code == Code::kPending;
   KR_CO_TRY(const Duration began, co_await metadata.tick(metadata.shards().of(repository)));
   // What an index lists, and what is attached to an image, is free once that has gone.
   const MonotonicTime until = progress ? MonotonicTime::max() : system_clock().monotonic() + kWorkMax;
   for (std::uint64_t before = UINT64_MAX; before != removal.manifests && !removal.more;) {
     before = removal.manifests;
-    Pass pass(metadata, push_load, repository, request, began, until, removal, progress);
+    Pass pass(catalog, push_load, repository, request, began, until, removal, progress);
     KR_CO_CHECK(co_await pass.run());
   }
   if (!imported && !removal.more)

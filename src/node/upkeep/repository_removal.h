@@ -5,6 +5,7 @@
 
 #include <cstdint>
 
+#include "src/node/catalog/catalog.h"
 #include "src/node/metadata/client.h"
 #include "src/node/upkeep/throttle.h"
 
@@ -15,7 +16,7 @@ struct RepositoryContent {
   std::uint64_t untagged = 0;  // manifests that neither a tag nor an index names
 };
 /// kNotFound: there is no such repository.
-net::Task<RepositoryContent> content_of(metadata::Client& metadata, Repository repository);
+net::Task<RepositoryContent> content_of(catalog::Catalog& catalog, Repository repository);
 
 struct Removal {
   std::uint64_t manifests = 0;
@@ -26,7 +27,7 @@ struct Removal {
 /// Told after each step. An error ends the removal.
 using RemovalProgress = std::function<Result<>(const Removal&)>;
 /// Works in steps that give way to pushes; without `progress`, for half a minute at most.
-net::Task<Removal> remove_repository(metadata::Client& metadata, PushLoad push_load, Repository repository,
+net::Task<Removal> remove_repository(catalog::Catalog& catalog, PushLoad push_load, Repository repository,
                                      RequestInfo request = {}, RemovalProgress progress = {});
 
 }  // namespace kraken::tasks

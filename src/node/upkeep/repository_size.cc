@@ -57,14 +57,14 @@ class SizeScan {
 
   net::Task<> measure(Digest digest, bool may_be_manifest) {
     if (may_be_manifest) {
-      KR_CO_TRY(const auto manifest, co_await metadata_.get_manifest(repository_, digest));
+      KR_CO_TRY(const auto manifest, co_await metadata_.manifests.get(repository_, digest));
       if (const auto& row = manifest.row; row && !row->opaque()) {
         size_.bytes += row->size;
         for (const Digest& part : row->references) add(part, Manifest::is_index_type(row->media_type));
         co_return Result<>();
       }
     }
-    KR_CO_TRY(const auto blob, co_await metadata_.get_blob(digest));
+    KR_CO_TRY(const auto blob, co_await metadata_.blobs.get(digest));
     if (blob.readable()) size_.bytes += blob.row->size;
     co_return Result<>();
   }

@@ -7,7 +7,7 @@
 #include "src/base/human.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
-#include "src/node/metadata/catalog.h"
+#include "src/node/catalog/lookup.h"
 #include "src/node/metadata/client_ask.h"
 #include "src/node/metadata/image.h"
 #include "src/node/metadata/pages.h"
@@ -69,9 +69,9 @@ constexpr const char* kNoRules = "no `retention` rules are configured";
 
 }  // namespace
 
-Retention::Retention(RetentionRules rules, metadata::Client& metadata, const CacheExpiry* cache,
+Retention::Retention(RetentionRules rules, catalog::Catalog& catalog, const CacheExpiry* cache,
                      const metadata::SettingsFollower* settings)
-    : rules_(std::move(rules)), metadata_(metadata), cache_(cache), settings_(settings) {
+    : rules_(std::move(rules)), catalog_(catalog), cache_(cache), settings_(settings) {
   removed("tag");  // served from the start
   removed("manifest");
 }
@@ -192,7 +192,7 @@ net::Task<void> Retention::plan_untagged(ShardId shard, Now now, RetentionPlan& 
     for (const auto& one : page.manifests) {
       const auto stays_for = rules_.untagged(one.repository);
       if (!stays_for || one.is_attached) continue;
-      KR_CO_TRY(const auto found, co_await metadata_.get_manifest(one.repository, one.manifest));
+      KR_CO_TRY(const auto found, co_await metadata_.manifests.get(one.repository, one.manifest));
       const auto age = found.row ? now.age(found.row->time, found.row->provenance) : std::nullopt;
       if (!age || *age < *stays_for) continue;
       // Replication sends an old manifest ahead of the tag or index that needs it. A restore pauses retention instead.
@@ -200,7 +200,7 @@ net::Task<void> Retention::plan_untagged(ShardId shard, Now now, RetentionPlan& 
           now.shard - found.row->time < std::min<Duration>(*stays_for, std::chrono::hours(1)))
         continue;
       if (found.row->subject) {  // which may be in a backend
-        const auto subject = co_await metadata::find_manifest(metadata_, one.repository, *found.row->subject);
+        const auto subject = co_await catalog::find_manifest(catalog_, one.repository, *found.row->subject);
         if (!subject || subject->row) continue;
       }
       plan.more = plan.going.size() >= kGoingMax;
@@ -222,7 +222,7 @@ net::Task<void> Retention::plan_tags(Repository repository, Duration pulls_noted
   KnownPulls pulls{.last = {}, .noted_for = pulls_noted_for};
   KR_CO_TRY(pulls.last, co_await last_pulls(metadata_, repository));
   const auto going = rules_.tags_to_go(repository, tags, pulls, now, [&](const TagName& tag) {
-    return metadata::names_subject(tag.str()) || metadata_.protection(repository, tag).from_delete;
+    return metadata::names_subject(tag.str()) || catalog_.protection(repository, tag).from_delete;
   });
   if (going.size() > kFew && going.size() * 2 > tags.size())
     plan.held.push_back({.repository = repository, .going = going.size(), .tags = tags.size()});
@@ -244,9 +244,9 @@ net::Task<void> Retention::plan_orphans(Repository repository, Now now, Retentio
   KR_CO_TRY(const auto tags, co_await metadata::tags_of(metadata_, repository, "sha256-"));
   for (const NamedTag& tag : tags) {
     const auto subject = metadata::subject_of(tag.tag.str());
-    if (!subject || metadata_.protection(repository, tag.tag).from_delete) continue;
+    if (!subject || catalog_.protection(repository, tag.tag).from_delete) continue;
     // Absence is not enough: cosign can keep signatures in a repository of their own.
-    KR_CO_TRY(const auto image, co_await metadata_.get_manifest(repository, *subject));
+    KR_CO_TRY(const auto image, co_await metadata_.manifests.get(repository, *subject));
     if (!image.tombstone || image.tombstone->provenance.time_ms == 0) continue;
     plan.going.push_back({.repository = repository,
                           .tag = tag,
@@ -263,12 +263,12 @@ net::Task<bool> Retention::remove(const Going& going) const {
   std::vector<NamedTag> tags = going.signatures;
   if (going.tag) {
     if (const auto subject = metadata::subject_of(going.tag->tag.str())) {
-      KR_CO_TRY(const auto image, co_await metadata_.get_manifest(going.repository, *subject));
+      KR_CO_TRY(const auto image, co_await metadata_.manifests.get(going.repository, *subject));
       if (image.row) co_return false;  // restored since the plan
     }
     tags.push_back(*going.tag);
   } else {
-    KR_CO_TRY(const bool has_gone, co_await metadata_.delete_unneeded(going.repository, going.manifest));
+    KR_CO_TRY(const bool has_gone, co_await catalog_.delete_unneeded(going.repository, going.manifest));
     if (!has_gone) co_return false;
     removed("manifest").add();
     log::info("retention.manifest_removed", "repository={} manifest={}", going.repository.str(), going.manifest.str());
@@ -277,10 +277,10 @@ net::Task<bool> Retention::remove(const Going& going) const {
   for (const NamedTag& tag : tags) {
     const auto expect = metadata::Expectation::at(tag.row.revision);
     const auto deleted =
-        co_await metadata_.delete_tag(going.repository, tag.tag, expect, false, {.action = TagAction::kRetention});
+        co_await catalog_.delete_tag(going.repository, tag.tag, expect, {.action = TagAction::kRetention});
     const Code code = deleted ? Code::kInternal : deleted.error().code;
     if (!deleted && code != Code::kNotFound && code != Code::kDenied) co_return std::unexpected(deleted.error());
-    if (!deleted || !deleted->done) continue;
+    if (!deleted || deleted->lost()) continue;
     has_gone = true;
     removed("tag").add();
     log::info("retention.tag_removed", "tag={}:{} manifest={}", going.repository.str(), tag.tag.str(),

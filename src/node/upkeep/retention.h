@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "src/node/catalog/catalog.h"
 #include "src/node/metadata/client.h"
 #include "src/node/metadata/settings_follower.h"
 #include "src/node/upkeep/cache_expiry.h"
@@ -47,7 +48,7 @@ class Retention {
   static constexpr std::chrono::hours kReviewTime{24};
 
   /// `cache` may be null. `settings` has the stored rules, and may be null too.
-  Retention(RetentionRules rules, metadata::Client& metadata, const CacheExpiry* cache = nullptr,
+  Retention(RetentionRules rules, catalog::Catalog& catalog, const CacheExpiry* cache = nullptr,
             const metadata::SettingsFollower* settings = nullptr);
   bool has_rules() const;
 
@@ -77,7 +78,8 @@ class Retention {
   net::Task<void> plan_tags(Repository repository, Duration pulls_noted_for, Now now, RetentionPlan& plan) const;
 
   const RetentionRules rules_;
-  metadata::Client& metadata_;
+  catalog::Catalog& catalog_;
+  metadata::Client& metadata_ = catalog_.metadata();
   const CacheExpiry* const cache_;
   const metadata::SettingsFollower* const settings_;
 };

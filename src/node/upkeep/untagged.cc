@@ -21,7 +21,7 @@ net::Task<bool> index_all(metadata::Client& metadata, ShardId shard, Repository 
     metadata::state::ListReferrers question{repository, Digest(), std::nullopt, 1};
     KR_CO_TRY(const auto answer, co_await metadata::ask(metadata, shard, std::move(question), Read::kLinearizable));
     if (answer.indexed) co_return is_first;
-    KR_CO_CHECK(co_await metadata.index_referrers(repository));
+    KR_CO_CHECK(co_await metadata.manifests.index_referrers(repository));
   }
 }
 
@@ -82,7 +82,7 @@ net::Task<std::optional<Untagged>> find_untagged(metadata::Client& metadata, Rep
   for (std::size_t i = 0; i < open.size(); ++i) {
     if (is_late()) co_return std::nullopt;
     const Digest manifest = open[i];
-    KR_CO_TRY(const auto found, co_await metadata.get_manifest(repository, manifest, read));
+    KR_CO_TRY(const auto found, co_await metadata.manifests.get(repository, manifest, read));
     if (!found.row || found.row->push.is_import() || is_going(manifest)) continue;
     if (const auto& subject = found.row->subject; i >= roots && subject && !is_going(*subject)) {
       waiting[*subject].push_back(manifest);
@@ -96,7 +96,7 @@ net::Task<std::optional<Untagged>> find_untagged(metadata::Client& metadata, Rep
     for (const Digest& part : found.row->references) {
       ++uses[part];
       if (!Manifest::is_index_type(found.row->media_type)) continue;
-      KR_CO_TRY(const auto names, co_await metadata.get_names(repository, part));
+      KR_CO_TRY(const auto names, co_await metadata.manifests.get_names(repository, part));
       if (names.tags.empty() && std::ranges::all_of(names.indexes, is_going)) open.push_back(part);
     }
   }
@@ -117,17 +117,18 @@ net::Task<std::optional<std::uint64_t>> untagged_bytes(metadata::Client& metadat
   co_return sum;
 }
 
-net::Task<> delete_untagged(metadata::Client& metadata, Repository repository,
+net::Task<> delete_untagged(catalog::Catalog& catalog, Repository repository,
                             std::function<Result<>(const Digest&)> deleted) {
+  metadata::Client& metadata = catalog.metadata();
   constexpr int kPassesMax = 8;  // each frees what the last one's manifests listed, or had attached
   bool has_deleted = true;
   for (int pass = 0; pass < kPassesMax && std::exchange(has_deleted, false); ++pass) {
     for (std::optional after = metadata::state::NamedManifest{repository, Digest()}; after;) {
       KR_CO_TRY(const auto roots, co_await next_roots(metadata, repository, after));
       for (const Digest& manifest : roots) {
-        KR_CO_TRY(const auto found, co_await metadata.get_manifest(repository, manifest));
+        KR_CO_TRY(const auto found, co_await metadata.manifests.get(repository, manifest));
         if (!found.row || found.row->push.is_import()) continue;
-        KR_CO_TRY(const bool has_gone, co_await metadata.delete_unneeded(repository, manifest));
+        KR_CO_TRY(const bool has_gone, co_await catalog.delete_unneeded(repository, manifest));
         if (has_gone) KR_CO_CHECK(deleted(manifest));
         has_deleted |= has_gone;
       }

@@ -5,12 +5,13 @@
 #include <optional>
 #include <set>
 
+#include "src/node/catalog/catalog.h"
 #include "src/node/metadata/client.h"
 
 namespace kraken::tasks {
 
 /// A page of a shard's, with those that were tags to any blob; the first after `after`. An index without rows for what
-/// it lists would not keep those, so each repository on the page is indexed first (Client::index_referrers).
+/// it lists would not keep those, so each repository on the page is indexed first (ManifestRows::index_referrers).
 net::Task<metadata::state::UntaggedAnswer> list_untagged(metadata::Client& metadata, metadata::ShardId shard,
                                                          std::optional<metadata::state::NamedManifest> after);
 
@@ -33,7 +34,7 @@ net::Task<std::optional<std::uint64_t>> untagged_bytes(metadata::Client& metadat
                                                        MonotonicTime deadline);
 
 /// Deletes the pushed manifests that no tag reaches, and tells each to `deleted`, whose error stops it.
-net::Task<> delete_untagged(metadata::Client& metadata, Repository repository,
+net::Task<> delete_untagged(catalog::Catalog& catalog, Repository repository,
                             std::function<Result<>(const Digest&)> deleted);
 
 }  // namespace kraken::tasks

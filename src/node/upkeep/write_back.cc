@@ -7,6 +7,7 @@
 #include "src/core/manifest.h"
 #include "src/net/parallel.h"
 #include "src/node/blobs/mutants.h"
+#include "src/node/catalog/lookup.h"
 #include "src/node/metadata/client_ask.h"
 #include "storage/backend/backends.h"
 
@@ -36,8 +37,8 @@ Result<> all_of(std::vector<Result<>> results) {
 
 net::Task<WriteBack::Again> WriteBack::alone(Run run, Due due) {
   if (due.task.row.is_open()) {  // before the tag is read: what is put after that needs another task
-    KR_CO_TRY(due.task, co_await metadata_.claim_task(due.shard, due.task.key, due.task.row.revision, "leader",
-                                                      Duration::zero()));
+    KR_CO_TRY(due.task, co_await metadata_.tasks.claim(due.shard, due.task.key, due.task.row.revision, "leader",
+                                                       Duration::zero()));
   }
   const auto& row = due.task.row;
   const std::string name =
@@ -131,7 +132,7 @@ bool WriteBack::is_overtaken(const Due& due, const std::string& name) {
 }
 
 net::Task<void> WriteBack::finish(const Due& due) {
-  auto finished = co_await metadata_.finish_task(due.shard, due.task.key, due.task.row.revision);
+  auto finished = co_await metadata_.tasks.finish(due.shard, due.task.key, due.task.row.revision);
   if (!finished && finished.error().code == Code::kNotFound) co_return Result<>();
   co_return finished;
 }
@@ -147,7 +148,7 @@ net::Task<WriteBack::Again> WriteBack::write(Due due, std::string name) {
     co_return std::nullopt;
   }
   const TagName tag = due.task.row.tag;
-  KR_CO_TRY(const auto found, co_await metadata_.get_tag(repository, tag));
+  KR_CO_TRY(const auto found, co_await metadata_.tags.get(repository, tag));
   if (found.row && !found.row->provenance.is_cached()) {  // else it was deleted, and that has a task of its own
     auto again = co_await write_found(due, name, *found.row);
     if ((!again && !mutant(Mutant::kFailureEnds)) || (again && *again)) co_return again;
@@ -172,7 +173,7 @@ net::Task<WriteBack::Again> WriteBack::write_found(const Due& due, std::string n
   const MonotonicTime began = now();
   // Its blobs may have taken hours, in which another node led the shard, and wrote what the tag names now.
   if (!mutant(Mutant::kTagReadOnce)) {
-    KR_CO_TRY(const auto still, co_await metadata_.get_tag(repository, tag));
+    KR_CO_TRY(const auto still, co_await metadata_.tags.get(repository, tag));
     if (!still.row || still.row->revision != row.revision) co_return options_.soon;
   }
   auto written = told(*place, co_await write_tag(*place, repository, tag, row.digest));
@@ -212,7 +213,7 @@ net::Task<void> WriteBack::remove_tag(const backend::Place& place, Repository re
 net::Task<void> WriteBack::write_manifest(Repository repository, Digest manifest) {
   const backend::Place* const place = backends_.for_blobs(repository.str());
   if (place == nullptr || !place->is_written) co_return Result<>();
-  KR_CO_TRY(const auto parts, co_await metadata::parts_of(metadata_, repository, manifest));
+  KR_CO_TRY(const auto parts, co_await catalog::parts_of(catalog_, repository, manifest));
   if (parts.manifests.empty() && parts.blobs.empty())
     co_return told(*place, co_await unlink_manifest(*place, repository, manifest));
   if (!parts.manifests.empty() && parts.manifests.front().row.provenance.is_cached()) co_return Result<>();
@@ -226,7 +227,7 @@ net::Task<void> WriteBack::write_manifest(Repository repository, Digest manifest
   std::list<InFlight::Entry> entries;
   for (const auto& part : parts.manifests) {
     entries.emplace_back(linking_, part.digest);
-    KR_CO_TRY(const auto found, co_await metadata_.get_manifest(repository, part.digest));
+    KR_CO_TRY(const auto found, co_await metadata_.manifests.get(repository, part.digest));
     if (found.tombstone) co_return fail(Code::kPending, "{} was deleted during its write-back", part.digest.str());
   }
   auto linked = told(*place, co_await write_links(*place, repository, parts));
@@ -259,7 +260,7 @@ net::Task<void> WriteBack::write_links(const backend::Place& place, Repository r
 
 net::Task<void> WriteBack::unlink_manifest(const backend::Place& place, Repository repository, Digest manifest) {
   if (!place.deletes) co_return Result<>();
-  KR_CO_TRY(const auto found, co_await metadata_.get_manifest(repository, manifest));
+  KR_CO_TRY(const auto found, co_await metadata_.manifests.get(repository, manifest));
   if (!found.tombstone) co_return Result<>();
   if (linking_.contains(manifest)) co_return fail(Code::kPending, "{} is still being written back", manifest.str());
   KR_CO_CHECK(co_await write_version(place, repository, {}, manifest));
@@ -272,7 +273,7 @@ net::Task<void> WriteBack::unlink_manifest(const backend::Place& place, Reposito
     if (!removed && removed.error().code != Code::kUnsupported) co_return removed;
   }
   written_.erase(repository.str() + "@" + manifest.str());
-  KR_CO_TRY(const auto after, co_await metadata_.get_manifest(repository, manifest));
+  KR_CO_TRY(const auto after, co_await metadata_.manifests.get(repository, manifest));
   if (after.row) co_return fail(Code::kPending, "manifest {} was pushed again during its deletion", manifest.str());
   co_return Result<>();
 }
@@ -280,13 +281,13 @@ net::Task<void> WriteBack::unlink_manifest(const backend::Place& place, Reposito
 net::Task<WriteBack::Again> WriteBack::write_lone_blob(Due due, std::string) {
   const auto& row = due.task.row;
   const backend::Place* const place = backends_.for_blobs(row.target);
-  KR_CO_TRY(const auto found, co_await metadata_.get_blob(row.digest));
+  KR_CO_TRY(const auto found, co_await metadata_.blobs.get(row.digest));
   if (place != nullptr && place->is_written && found.readable() && found.row->state == metadata::BlobState::kLive) {
     KR_CO_CHECK(told(*place, co_await write_blob_(row.digest, place->name)));
     const metadata::ImageParts alone{.manifests = {}, .blobs = {row.digest}};
     if (const auto repository = Repository::parse(row.target)) {
       // A link grants access after a restore.
-      KR_CO_TRY(const auto own, co_await metadata_.get_blob_in(*repository, row.digest));
+      KR_CO_TRY(const auto own, co_await metadata_.blobs.get_in(*repository, row.digest));
       if (own.readable()) KR_CO_CHECK(told(*place, co_await write_links(*place, *repository, alone)));
     }
   }
@@ -326,7 +327,7 @@ net::Task<WriteBack::Again> WriteBack::remove(Due due, std::string name) {
       done = {.revision = row.tag_revision, .began = began, .settled_at = began + options_.late_max};
       co_return options_.late_max;
     }
-    if (!is_hidden) KR_CO_CHECK(co_await metadata_.clear_tombstone(repository, tag, row.tag_revision));
+    if (!is_hidden) KR_CO_CHECK(co_await metadata_.tags.clear_tombstone(repository, tag, row.tag_revision));
   }
   KR_CO_CHECK(co_await finish(due));
   co_return std::nullopt;

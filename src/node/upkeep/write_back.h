@@ -18,8 +18,8 @@
 #include <vector>
 
 #include "src/base/clock.h"
+#include "src/node/catalog/catalog.h"
 #include "src/node/metadata/image.h"
-#include "src/node/metadata/manifest_push.h"
 #include "src/node/upkeep/executor.h"
 #include "src/node/upkeep/in_flight.h"
 
@@ -42,7 +42,7 @@ class WriteBack {
     std::size_t blobs_at_once = 4;  // of one manifest
     Duration soon = std::chrono::seconds(1);  // until what somebody else is at is looked at again
     Duration rest = std::chrono::seconds(2);  // after a failure, until a task finds out whether the backend still fails
-    metadata::ManifestReader read = {};       // empty: SHA-512 names are not written
+    catalog::ManifestReader read = {};        // empty: SHA-512 names are not written
     /// Precedes each change of a tag, and (with an empty tag) each delete of a manifest. Empty: nothing does.
     std::function<net::Task<>(Repository, TagName, Digest manifest)> write_version = {};
     /// Whether this node has led the shard ever since then. Any thread.
@@ -51,13 +51,9 @@ class WriteBack {
 
   /// Brings a blob to the backend of that name, from a node that holds it.
   using WriteBlob = std::function<net::Task<void>(Digest digest, std::string backend)>;
-  WriteBack(Options options, metadata::Client& metadata, WriteBlob write_blob, const backend::Backends& backends,
+  WriteBack(Options options, catalog::Catalog& catalog, WriteBlob write_blob, const backend::Backends& backends,
             const Clock& clock = system_clock())
-      : options_(options),
-        metadata_(metadata),
-        write_blob_(std::move(write_blob)),
-        backends_(backends),
-        clock_(clock) {}
+      : options_(options), catalog_(catalog), write_blob_(std::move(write_blob)), backends_(backends), clock_(clock) {}
 
   /// The backends that failed a task which this node still has to retry, and took nothing since; and why. Any thread.
   std::map<std::string, std::string> failing() const;
@@ -116,7 +112,8 @@ class WriteBack {
   Done& done_to(const std::string& name, const Due& due);
 
   const Options options_;
-  metadata::Client& metadata_;
+  catalog::Catalog& catalog_;
+  metadata::Client& metadata_ = catalog_.metadata();
   const WriteBlob write_blob_;
   const backend::Backends& backends_;
   const Clock& clock_;

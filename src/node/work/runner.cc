@@ -21,9 +21,6 @@ constexpr std::int64_t kOutputKeptMs = 600'000;
 
 }  // namespace
 
-std::string to_setting(const Record& record) { return encode(record); }
-Result<Record> from_setting(std::string_view text, std::type_identity<Record> /*type*/) { return decode<Record>(text); }
-
 Runner::Runner(std::string node, metadata::Client& metadata, net::Workers& workers, const net::Executor& executor,
                const Clock& clock)
     : node_(std::move(node)),

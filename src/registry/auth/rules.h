@@ -13,7 +13,7 @@
 
 #include "config/access.h"
 #include "http/need.h"
-#include "src/registry/auth/pattern_set.h"
+#include "src/core/pattern_set.h"
 #include "src/registry/auth/subject.h"
 
 namespace kraken::access {

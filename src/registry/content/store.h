@@ -9,28 +9,13 @@
 #include "src/core/block_list.h"
 #include "src/core/digest_name.h"
 #include "src/core/tag_traits.h"
+#include "src/registry/content/consistency.h"
 #include "src/registry/content/permit.h"
 #include "src/registry/content/source.h"
 
 namespace kraken::content {
 
 using Reference = std::variant<TagName, Digest>;
-
-/// Of a response that no quorum, or no backend, has confirmed.
-struct Staleness {
-  std::optional<Duration> age;  // since it was last known to be current; none: not since the process started
-  std::uint64_t index = 0;      // up to which the replica has applied the log
-  bool remembered = false;      // by an agent, which has no index
-  bool is_backends = false;     // the catalog is current, but a backend has not confirmed its part
-
-  static Staleness of_backend(std::optional<Duration> age) { return {.age = age, .is_backends = true}; }
-};
-
-enum class Consistency : std::uint8_t {
-  kConfigured,  // linearizable, unless `node.tags` or `agent.tags` allows a fallback
-  kStale,       // what some replica has
-  kUpstream,    // what the upstream has under a tag that hides it
-};
 
 struct ManifestContent {
   Digest digest;
@@ -110,6 +95,7 @@ class Store {
   /// False if no check can fail, so that a name need not be resolved for one.
   bool refuses_any() const { return !blocks_.empty(); }
 
+  /// REQUIRES: the consistency is kConfigured, kStale or kUpstream.
   net::Task<ManifestContent> manifest(Permit permit, Reference reference,
                                       Consistency consistency = Consistency::kConfigured) const;
   /// Whether the cluster is known to lack the manifest, although a backend may have it.

@@ -19,6 +19,7 @@
 #include <variant>
 #include <vector>
 
+#include "http/body_reader.h"
 #include "http/range.h"
 #include "src/base/clock.h"
 #include "src/registry/content/store.h"
@@ -47,9 +48,6 @@ using content::Staleness;
 /// Whether these ranges of a Range header are a part of the blob, and not the rest of an interrupted download.
 bool is_lazy_read(std::string_view header, const std::vector<http::Range>& ranges, std::uint64_t blob_bytes);
 
-/// A request body: fills from the start, 0 is the end. An early close is an error.
-using BodyReader = std::function<net::Task<std::size_t>(std::span<char>)>;
-
 /// Upload sessions. A session lives on one node; its id says on which (UploadId).
 class BlobWriter {
  public:
@@ -71,10 +69,10 @@ class BlobWriter {
   /// answers the new size. kRangeNotSatisfiable if the session does not stand at `offset`, kConflict if another request
   /// is writing to it, kInvalidArgument for a body shorter than `length`.
   virtual net::Task<std::uint64_t> append(Repository repository, UploadId id, std::optional<std::uint64_t> offset,
-                                          std::optional<std::uint64_t> length, BodyReader body) = 0;
+                                          std::optional<std::uint64_t> length, http::BodyReader body) = 0;
   /// The same for the body of a request that will `finish` with `digest`. Sent again, what it brought before is read and dropped.
   virtual net::Task<> append_last(Repository repository, UploadId id, DigestName /*digest*/, std::optional<std::uint64_t> offset,
-                                  std::optional<std::uint64_t> length, BodyReader body) {
+                                  std::optional<std::uint64_t> length, http::BodyReader body) {
     KR_CO_CHECK(co_await append(std::move(repository), id, offset, length, std::move(body)));
     co_return Result<>{};
   }

@@ -58,7 +58,7 @@ Result<Chunk> parse_chunk(const http::RequestHead& request) {
   return chunk;
 }
 
-BodyReader body_of(http::Exchange& exchange) {
+http::BodyReader body_of(http::Exchange& exchange) {
   return [&exchange](std::span<char> into) { return exchange.read(into); };
 }
 

@@ -30,7 +30,7 @@ boost::asio::awaitable<void> Backing::Process::look() {
     state::ListTasks question{.runnable = true, .kind = {}, .after = {}, .limit = 100};
     size_t found = 0;
     for (bool more = true; more;) {
-      const auto answer = co_await client.list_tasks(shard, question);
+      const auto answer = co_await client.tasks.list(shard, question);
       if (!answer || !led.contains(shard)) break;
       more = answer->more && !answer->tasks.empty();
       if (more) question.after = answer->tasks.back().key;
@@ -87,7 +87,7 @@ boost::asio::awaitable<void> Backing::Process::run(ShardId shard, state::Task ta
 /// As Service::write_back: by the first holder that is there.
 net::Task<void> Backing::Process::write_blob(Digest digest) {
   const auto self = shared_from_this();
-  KR_CO_TRY(const auto found, co_await client.get_blob(digest));
+  KR_CO_TRY(const auto found, co_await client.blobs.get(digest));
   if (!found.readable()) co_return fail(Code::kNotFound, "no blob {}", digest.str());
   if (std::ranges::binary_search(found.row->backends, place().name)) co_return Result<>();
   for (const Holder& holder : found.row->holders) {

@@ -10,6 +10,7 @@
 #include <set>
 #include <string>
 
+#include "src/node/catalog/catalog.h"
 #include "src/node/upkeep/write_back.h"
 #include "storage/backend/backends.h"
 #include "tests/sim/whole/backing.h"
@@ -49,7 +50,7 @@ struct Backing::Process : std::enable_shared_from_this<Process> {
         clock(world.events),
         backends(backends_of(*this)),
         write_back(
-            {.late_max = kSettled, .blobs_at_once = 4, .soon = ms(50), .rest = ms(100)}, client,
+            {.late_max = kSettled, .blobs_at_once = 4, .soon = ms(50), .rest = ms(100)}, catalog,
             [this](Digest digest, std::string) { return write_blob(digest); }, backends, clock) {
     write_back.add_to(*this);
   }
@@ -110,6 +111,7 @@ struct Backing::Process : std::enable_shared_from_this<Process> {
   NodePort inner;
   LivePort port;
   metadata::Client client;
+  catalog::Catalog catalog{client, {}, catalog_policy(world)};
   VirtualClock clock;
   const backend::Backends backends;
   tasks::WriteBack write_back;

@@ -29,13 +29,13 @@ net::Task<BlobCommitted> commit_blob(Client& client, size_t node, PushId push, u
   commit.holders = {Holder{store_of(node), fmt::format("node{}", node), false}};
   commit.metainfo = std::move(metainfo);
   commit.owners = 1;
-  return client.commit(std::move(commit));
+  return client.blobs.commit(std::move(commit));
 }
 
 net::Task<BlobCommitted> push_blob(Client& client, size_t node, Digest digest, MetaInfo metainfo,
                                    std::optional<Repository> repository) {
   const PushId push = client.new_mark();
-  KR_CO_TRY(const BlobRow row, co_await client.arrive(digest, push, std::move(repository)));
+  KR_CO_TRY(const BlobRow row, co_await client.blobs.arrive(digest, push, std::move(repository)));
   co_return co_await commit_blob(client, node, push, row.generation, std::move(metainfo));
 }
 

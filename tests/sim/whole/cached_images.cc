@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "src/node/catalog/catalog.h"
 #include "src/node/migrations/count_usage.h"
 #include "src/node/upkeep/cache_expiry.h"
 #include "src/node/upkeep/garbage_run.h"
@@ -42,7 +43,7 @@ net::Task<void> cache_and_evict(Client& client, size_t node, uint64_t number) {
   KR_CO_TRY(const auto cached,
             co_await push_blob(client, node, digest, metainfo_of(digest, 100, 100), cache_repository()));
   KR_CO_CHECK(co_await client.propose(state::Backed{digest, marker}));
-  KR_CO_TRY(const auto users, co_await client.get_users(digest));
+  KR_CO_TRY(const auto users, co_await client.blobs.get_users(digest));
   if (number % 3 == 0)
     KR_CO_CHECK(co_await client.propose(state::Mount{digest, *Repository::parse(fmt::format("user{}", number % 5))}));
   if (number % 7 == 0)
@@ -52,7 +53,7 @@ net::Task<void> cache_and_evict(Client& client, size_t node, uint64_t number) {
 }
 
 net::Task<void> collect_now(Client& client, state::Task task) {
-  KR_CO_CHECK(co_await client.collect(std::move(task), Duration()));
+  KR_CO_CHECK(co_await client.blobs.collect(std::move(task), Duration()));
   co_return Result<>();
 }
 
@@ -74,7 +75,8 @@ net::Task<void> run_upkeep(Client& client, uint64_t number) {
                                        ignore);
   }
   const auto can_fetch = [](const state::ManifestUse&) -> net::Task<bool> { co_return true; };
-  const tasks::CacheExpiry expiry({.period = std::chrono::milliseconds(100), .can_fetch = can_fetch}, client);
+  catalog::Catalog catalog(client);
+  const tasks::CacheExpiry expiry({.period = std::chrono::milliseconds(100), .can_fetch = can_fetch}, catalog);
   co_return co_await expiry.expire(run, client.shards().of(cache_repository()));
 }
 

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "src/node/metadata/client.h"
-#include "src/node/metadata/manifest_push.h"
+#include "src/node/catalog/catalog.h"
 #include "src/net/task.h"
 #include "tests/sim/whole/backing.h"
 #include "tests/sim/whole/blobs.h"
@@ -27,6 +27,7 @@ struct Handlers::Call {
   Request request;
   NodePort port;
   Client client;
+  catalog::Catalog catalog{client, {}, catalog_policy(world)};
   uint64_t op = 0;
   bool over = false;  // the client has its answer, or went
   Digest value;
@@ -85,7 +86,7 @@ net::Task<void> put_tag(CallPtr call) {
 
 net::Task<void> swap_tag(CallPtr call) {
   const Read read = call->request.number % 2 == 0 ? Read::kLocal : Read::kLinearizable;
-  KR_CO_TRY(const TagFound found, co_await call->client.get_tag(call->repository(), call->tag(), read));
+  KR_CO_TRY(const TagFound found, co_await call->client.tags.get(call->repository(), call->tag(), read));
   if (call->over) co_return fail(Code::kCancelled, "the client is gone");
   call->record().expect = found.row ? found.row->revision : 0;
   call->record().call = call->world.events.now();
@@ -94,14 +95,13 @@ net::Task<void> swap_tag(CallPtr call) {
 }
 
 net::Task<void> get_tag(CallPtr call) {
-  KR_CO_TRY(const TagFound found, co_await call->client.get_tag(call->repository(), call->tag()));
+  KR_CO_TRY(const TagFound found, co_await call->client.tags.get(call->repository(), call->tag()));
   tell(*call, found.row);
   co_return Result<>();
 }
 
 net::Task<void> delete_tag(CallPtr call) {
-  const bool hides = call->client.backing(call->repository(), call->tag()).hides;
-  auto written = co_await call->client.delete_tag(call->repository(), call->tag(), {}, hides);
+  auto written = co_await call->catalog.delete_tag(call->repository(), call->tag());
   if (!written && written.error().code == Code::kNotFound) {
     call->read_after_all = true;
     co_return Result<>();
@@ -112,7 +112,7 @@ net::Task<void> delete_tag(CallPtr call) {
 
 /// The manifest and the tag, once the blobs are there.
 net::Task<void> push_tagged(CallPtr call, std::vector<Digest> references) {
-  ManifestPush push;
+  catalog::ManifestPush push;
   push.repository = call->repository();
   push.manifest = call->value;
   push.media_type = "application/vnd.oci.image.manifest.v1+json";
@@ -121,8 +121,8 @@ net::Task<void> push_tagged(CallPtr call, std::vector<Digest> references) {
   push.tags = {call->tag()};
   if (call->over) co_return fail(Code::kCancelled, "the client is gone");
   call->record().call = call->world.events.now();
-  KR_CO_TRY(const ManifestPushed pushed, co_await push_manifest(call->client, std::move(push)));
-  if (pushed.what != ManifestPushed::What::kStored) co_return fail(Code::kConflict, "not stored");
+  KR_CO_TRY(const catalog::Written pushed, co_await call->catalog.put(std::move(push)));
+  if (pushed.what != catalog::Written::What::kStored) co_return fail(Code::kConflict, "not stored");
   co_return Result<>();
 }
 
@@ -143,7 +143,7 @@ net::Task<void> push_image(CallPtr call) {
 
 /// As a registry does: what the cluster does not have, and has not deleted, may be in the backend.
 net::Task<void> pull_tag(CallPtr call) {
-  KR_CO_TRY(const TagFound found, co_await call->client.get_tag(call->repository(), call->tag()));
+  KR_CO_TRY(const TagFound found, co_await call->client.tags.get(call->repository(), call->tag()));
   tell(*call, found.row);
   if (found.row || found.tombstone) co_return Result<>();
   KR_CO_TRY(const auto there, co_await call->world.backing->read_through(call->request.node, call->repository(), call->tag()));
@@ -158,7 +158,7 @@ net::Task<void> race_metainfo(CallPtr call) {
   KR_CO_TRY(const BlobCommitted committed, co_await push_blob(call->client, call->request.node, digest, metainfo_of(digest, 100, 10 + call->request.number % 7 * 10)));
   const MetaInfo* is = call->world.history->metainfo(digest);
   if (is == nullptr || *is != committed.metainfo) violated("18 metainfo", "a push was told another metainfo than the record's");
-  KR_CO_TRY(const MetaInfo read, co_await call->client.get_metainfo(digest));
+  KR_CO_TRY(const MetaInfo read, co_await call->client.blobs.get_metainfo(digest));
   if (*is != read) violated("18 metainfo", "another metainfo was read than the record's");
   co_return Result<>();
 }
@@ -167,7 +167,7 @@ net::Task<void> add_task(CallPtr call) {
   state::TaskRow task;
   task.kind = state::TaskKind::kCopy;
   task.digest = call->value;
-  auto result = co_await call->client.add_task(call->world.shards.of(call->value), std::move(task));
+  auto result = co_await call->client.tasks.add(call->world.shards.of(call->value), std::move(task));
   co_return result;
 }
 
@@ -177,13 +177,13 @@ net::Task<void> work_task(CallPtr call) {
   ask.runnable = call->request.number % 5 != 0;  // others try to take what is taken
   ask.limit = 8;
   if (call->world.options.garbage) ask.kind = state::TaskKind::kCopy;  // the others have to be done, too
-  KR_CO_TRY(const auto tasks, co_await call->client.list_tasks(shard, ask));
+  KR_CO_TRY(const auto tasks, co_await call->client.tasks.list(shard, ask));
   if (tasks.tasks.empty()) co_return Result<>();
   const state::Task& task = tasks.tasks[call->request.number % tasks.tasks.size()];
   if (is_backed(task.row.repository)) co_return Result<>();  // whoever leads the shard runs it
-  KR_CO_TRY(const state::Task mine, co_await call->client.claim_task(shard, task.key, task.row.revision, fmt::format("node{}", call->request.node), ms(500)));
+  KR_CO_TRY(const state::Task mine, co_await call->client.tasks.claim(shard, task.key, task.row.revision, fmt::format("node{}", call->request.node), ms(500)));
   if (call->request.number % 3 == 0) {
-    auto postponed = co_await call->client.postpone_task(shard, mine.key, mine.row.revision, ms(50), "not now");
+    auto postponed = co_await call->client.tasks.postpone(shard, mine.key, mine.row.revision, ms(50), "not now");
     co_return postponed;
   }
   // Some work takes longer than the claim lasts: then it may be somebody else's by now.
@@ -191,7 +191,7 @@ net::Task<void> work_task(CallPtr call) {
     KR_CO_CHECK(co_await call->client.tick(shard));
     KR_CO_CHECK(co_await call->client.time(shard, Read::kLinearizable));
   }
-  auto finished = co_await call->client.finish_task(shard, mine.key, mine.row.revision);
+  auto finished = co_await call->client.tasks.finish(shard, mine.key, mine.row.revision);
   co_return finished;
 }
 
@@ -211,7 +211,7 @@ net::Task<void> announce(CallPtr call) {
 }
 
 net::Task<void> list_tags(CallPtr call) {
-  KR_CO_CHECK(co_await call->client.list_tags(call->repository(), "", 10));
+  KR_CO_CHECK(co_await call->client.tags.list(call->repository(), "", 10));
   co_return Result<>();
 }
 

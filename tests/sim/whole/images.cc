@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "src/node/metadata/manifest_push.h"
+#include "src/node/catalog/catalog.h"
 #include "src/node/metadata/ref_sweeper.h"
 #include "src/node/metadata/state/machine.h"
 #include "src/node/upkeep/garbage_run.h"
@@ -26,7 +26,7 @@ std::vector<Digest> layers_of(uint64_t number) { return {layer(number % kImages)
 
 /// As a registry's client: what the repository has is not sent.
 net::Task<void> push_missing(Client& client, size_t node, Repository repository, Digest digest) {
-  const auto there = co_await client.touch_in(repository, digest);
+  const auto there = co_await client.blobs.touch_in(repository, digest);
   if (there || there.error().code != Code::kNotFound) co_return there ? Result<>() : std::unexpected(there.error());
   KR_CO_CHECK(co_await push_blob(client, node, digest, metainfo_of(digest, 100, 100), repository));
   co_return Result<>();
@@ -34,7 +34,7 @@ net::Task<void> push_missing(Client& client, size_t node, Repository repository,
 
 net::Task<void> run_task(Client& client, state::Task task) {
   if (task.row.kind == state::TaskKind::kCollect) {
-    KR_CO_CHECK(co_await client.collect(std::move(task)));
+    KR_CO_CHECK(co_await client.blobs.collect(std::move(task)));
   } else if (task.row.kind == state::TaskKind::kVerifyRef) {
     KR_CO_CHECK(co_await verify_ref(client, std::move(task)));
   } else {
@@ -52,7 +52,7 @@ net::Task<void> collect_all(Client& client, std::vector<tasks::DueGarbage> due) 
 }  // namespace
 
 net::Task<void> push_shared(Client& client, size_t node, uint64_t number) {
-  ManifestPush push;
+  catalog::ManifestPush push;
   push.repository = repository_of(number >> 8);
   push.manifest = image(number);
   push.media_type = "application/vnd.oci.image.manifest.v1+json";
@@ -61,12 +61,14 @@ net::Task<void> push_shared(Client& client, size_t node, uint64_t number) {
   std::vector<Digest> blobs = push.references;
   blobs.push_back(push.manifest);
   for (const Digest& digest : blobs) KR_CO_CHECK(co_await push_missing(client, node, push.repository, digest));
-  KR_CO_CHECK(co_await push_manifest(client, std::move(push)));
+  catalog::Catalog catalog(client);
+  KR_CO_CHECK(co_await catalog.put(std::move(push)));
   co_return Result<>();
 }
 
 net::Task<void> delete_shared(Client& client, uint64_t number) {
-  const auto deleted = co_await client.delete_manifest(repository_of(number >> 8), image(number));
+  catalog::Catalog catalog(client);
+  const auto deleted = co_await catalog.delete_manifest(repository_of(number >> 8), image(number));
   if (!deleted && deleted.error().code != Code::kNotFound) co_return std::unexpected(deleted.error());
   co_return Result<>();
 }
@@ -82,7 +84,7 @@ net::Task<void> sweep_garbage(Client& client, uint64_t number) {
   KR_CO_CHECK(co_await client.tick(shard));
   for (const auto kind : {state::TaskKind::kRemoveRefs, state::TaskKind::kVerifyRef, state::TaskKind::kCollect}) {
     state::ListTasks query{.runnable = true, .kind = kind, .after = std::nullopt, .limit = 8};
-    KR_CO_TRY(const auto due, co_await client.list_tasks(shard, std::move(query)));
+    KR_CO_TRY(const auto due, co_await client.tasks.list(shard, std::move(query)));
     for (const state::Task& task : due.tasks) {
       const Result<> done = co_await run_task(client, task);
       // Another leader may have been quicker.

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "src/node/catalog/catalog.h"
+
 namespace kraken::sim::whole {
 
 using namespace metadata;
@@ -20,7 +22,8 @@ std::string key_of(const Repository& in, const TagName& name) { return fmt::form
 
 net::Task<void> add_tags(Client& client, uint64_t number) {
   if (number % 4 == 0) {
-    const auto deleted = co_await client.delete_tag(repository(), tag(number >> 8));
+    catalog::Catalog catalog(client);
+    const auto deleted = co_await catalog.delete_tag(repository(), tag(number >> 8));
     if (!deleted && deleted.error().code != Code::kNotFound) co_return std::unexpected(deleted.error());
     co_return Result<>();
   }

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "src/core/manifest.h"
-#include "src/node/metadata/manifest_push.h"
+#include "src/node/catalog/catalog.h"
 #include "src/node/migrations/walk.h"
 #include "tests/sim/whole/blobs.h"
 
@@ -101,7 +101,7 @@ bool is_old(const Digest& digest) {
 net::Task<void> push_old(Client& client, size_t node) {
   for (uint64_t i = 0; i < kIndexes; i++) {
     const OldIndex old = old_index(i);
-    KR_CO_TRY(const auto found, co_await client.get_manifest(old.repository, old.index));
+    KR_CO_TRY(const auto found, co_await client.manifests.get(old.repository, old.index));
     if (found.row) continue;
     for (const Digest& digest : {old.config, old.image, old.index, old.loose})
       KR_CO_CHECK(co_await push_unwatched(client, node, digest));
@@ -113,12 +113,13 @@ net::Task<void> push_old(Client& client, size_t node) {
 net::Task<void> walk_old(Client& client, uint64_t number) {
   for (uint64_t i = 0; i < kIndexes; i++) {
     const OldIndex old = old_index(i);
-    KR_CO_TRY(const auto found, co_await client.get_manifest(old.repository, old.index));
+    KR_CO_TRY(const auto found, co_await client.manifests.get(old.repository, old.index));
     if (!found.row) co_return Result<>();
   }
   const ShardId shard = client.shards().at(static_cast<uint32_t>(number % client.shards().count()));
+  catalog::Catalog catalog(client, {read_old});
   for (;;) {
-    KR_CO_TRY(const auto at, co_await walk_on(client, read_old, shard, 4));
+    KR_CO_TRY(const auto at, co_await walk_on(catalog, shard, 4));
     if (at.stage == state::WalkStage::kDone) co_return Result<>();
     if (at.stage != state::WalkStage::kIndexed) continue;
     KR_CO_TRY(const bool ready, co_await all_indexed(client));

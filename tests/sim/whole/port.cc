@@ -102,12 +102,17 @@ metadata::ClientOptions client_options(World& world, Time patience) {
     options.hold = kSimHold;
     options.grace = kSimGrace;
   }
+  return options;
+}
+
+catalog::Policy catalog_policy(const World& world) {
+  catalog::Policy policy;
   if (world.options.backend) {
-    options.backing = [](const Repository& repository, const std::optional<TagName>&) {
-      return metadata::ClientOptions::Backing{.hides = is_backed(repository), .writes = is_backed(repository)};
+    policy.backing = [](const Repository& repository, const std::optional<TagName>&) {
+      return catalog::Backing{.hides = is_backed(repository), .writes = is_backed(repository)};
     };
   }
-  return options;
+  return policy;
 }
 
 }  // namespace kraken::sim::whole

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "src/net/task.h"
+#include "src/node/catalog/policy.h"
 #include "src/node/metadata/client.h"
 #include "tests/sim/whole/node.h"
 
@@ -56,6 +57,7 @@ class NodePort final : public metadata::Port {
 };
 
 metadata::ClientOptions client_options(World& world, Time patience);
+catalog::Policy catalog_policy(const World& world);
 
 /// Repositories that a backend keeps too (backing.h) have names that begin with a b.
 inline bool is_backed(const Repository& repository) { return repository.str().starts_with('b'); }

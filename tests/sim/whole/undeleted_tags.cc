@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include "src/core/manifest.h"
-#include "src/node/metadata/manifest_push.h"
-#include "src/node/metadata/undelete.h"
+#include "src/node/catalog/catalog.h"
+#include "src/node/catalog/undelete.h"
 #include "tests/sim/whole/blobs.h"
 
 namespace kraken::sim::whole {
@@ -31,14 +31,15 @@ net::Task<std::string> read_image(Repository, Digest) {
 net::Task<void> push(Client& client, size_t node, TagName tag, Digest image) {
   for (const Digest& digest : {config(), image})
     KR_CO_CHECK(co_await push_blob(client, node, digest, metainfo_of(digest, 100, 100), repository()));
-  ManifestPush push;
+  catalog::ManifestPush push;
   push.repository = repository();
   push.manifest = image;
   push.media_type = media_type::kOciManifest;
   push.size = 100;
   push.references = {config()};
   push.tags = {std::move(tag)};
-  KR_CO_CHECK(co_await push_manifest(client, std::move(push)));
+  catalog::Catalog catalog(client);
+  KR_CO_CHECK(co_await catalog.put(std::move(push)));
   co_return Result<>();
 }
 
@@ -53,11 +54,12 @@ net::Task<void> change_undeleted(Client& client, size_t node, uint64_t number) {
   TagName tag = *TagName::parse(fmt::format("t{}", (number >> 8) % kTags));
   if (number % 4 == 0)
     co_return co_await push(client, node, std::move(tag), Digest::of(fmt::format("image {}", number)));
+  catalog::Catalog catalog(client, {read_image});
   if (number % 4 == 1) {
-    const auto deleted = co_await client.delete_tag(repository(), std::move(tag));
+    const auto deleted = co_await catalog.delete_tag(repository(), std::move(tag));
     co_return deleted ? Result<>() : unless_refused(deleted.error());
   }
-  const auto back = co_await undelete(client, read_image, repository(), std::move(tag));
+  const auto back = co_await catalog::undelete(catalog, repository(), std::move(tag));
   co_return back ? Result<>() : unless_refused(back.error());
 }
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "config/exposure.h"
 #include "config/load.h"
 #include "http/rules.h"
 #include "src/api/binder.h"
@@ -14,7 +15,6 @@
 namespace kraken::access {
 namespace {
 
-constexpr std::size_t kClusterTokenBytesMin = 16;
 constexpr const char* kTokensDiffer =
     "cluster.token differs between the two nodes; set the same on all nodes, and restart those that had another";
 
@@ -56,7 +56,8 @@ KeysExchange::KeysExchange(const config::NodeConfig& config, std::string label,
       directory_(config),
       certificates_(std::move(certificates)),
       pool_(pool) {
-  if (is_generated_ && config.cluster.token.size() >= kClusterTokenBytesMin) token_.emplace(config.cluster.token);
+  if (is_generated_ && config.cluster.token.size() >= config::kClusterTokenBytesMin)
+    token_.emplace(config.cluster.token);
 }
 
 void KeysExchange::add_routes(http::Router& router) {
@@ -73,7 +74,7 @@ Result<> KeysExchange::check_takes_part() const {
   return fail(
       Code::kUnsupported,
       "{} was started without a cluster.token of at least {} characters; set the same on all nodes, and restart it",
-      label_, kClusterTokenBytesMin);
+      label_, config::kClusterTokenBytesMin);
 }
 
 Result<api::Authority> KeysExchange::show_authority() const {

@@ -38,11 +38,11 @@ bool may_differ(Code code) {
 }
 
 net::Task<void> BackendCache::write_back(Digest digest, std::string place) {
-  KR_CO_TRY(auto found, co_await metadata_.get_blob(digest));
+  KR_CO_TRY(auto found, co_await metadata_.blobs.get(digest));
   const auto is_written = [&] { return found.readable() && std::ranges::binary_search(found.row->backends, place); };
   if (!is_written() && (!found.readable() || !metadata::is_secured(*found.row, ""))) {
     KR_CO_CHECK(co_await refresh("", digest, options_.fetch_wait));
-    KR_CO_TRY(found, co_await metadata_.get_blob(digest));
+    KR_CO_TRY(found, co_await metadata_.blobs.get(digest));
   }
   if (!found.readable()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
   if (is_written()) co_return Result<>();
@@ -180,7 +180,7 @@ net::Task<std::vector<BackendCache::Location>> BackendCache::locations(std::stri
   if (!name.empty()) add(place_of(name), name);
   // A client that asks for an unknown digest is served from its own repository's backend only.
   if (!name.empty() && !found.readable()) co_return all;
-  KR_CO_TRY(const auto users, co_await metadata_.get_users(digest));
+  KR_CO_TRY(const auto users, co_await metadata_.blobs.get_users(digest));
   for (const auto& user : users) add(place_of(user.repository.str()), user.repository.str());
   co_return all;
 }
@@ -188,7 +188,7 @@ net::Task<std::vector<BackendCache::Location>> BackendCache::locations(std::stri
 net::Task<void> BackendCache::refresh_now(std::string name, Digest digest, std::shared_ptr<Run> run) {
   if (options_.backends == nullptr)
     co_return fail(Code::kUnsupported, "node {} has no backends configured", options_.self);
-  KR_CO_TRY(const auto found, co_await metadata_.get_blob(digest));
+  KR_CO_TRY(const auto found, co_await metadata_.blobs.get(digest));
   if (found.readable()) {
     if (const auto repository = Repository::parse(name); repository && metadata_.members_only())
       KR_CO_CHECK(co_await claim(*repository, digest));
@@ -232,7 +232,7 @@ net::Task<TorrentInfo> BackendCache::describe_fetch(HashRequest request) {
 }
 
 net::Task<void> BackendCache::note_loss(const backend::Place& place, Digest digest) {
-  KR_CO_TRY(const auto row, co_await metadata_.unbacked(digest, place.name));
+  KR_CO_TRY(const auto row, co_await metadata_.blobs.unbacked(digest, place.name));
   log::warn("blobs.lost_by_backend", "digest={} backend={} what=\"the object is missing or corrupt\"", digest.str(),
             place.name);
   const std::scoped_lock lock(mutex_);
@@ -258,8 +258,8 @@ net::Task<void> BackendCache::check_losses() {
     return losses_;
   };
   for (const auto& [digest, backend] : snapshot()) {
-    const auto found = co_await metadata_.get_blob(digest);
-    const auto needs = co_await metadata_.get_needs(digest);
+    const auto found = co_await metadata_.blobs.get(digest);
+    const auto needs = co_await metadata_.blobs.get_needs(digest);
     const std::scoped_lock lock(mutex_);
     if (needs && awaits_collection(*needs)) losses_.erase(digest);
     if (found && (!found->row || !metadata::is_lost(*found->row))) losses_.erase(digest);
@@ -269,8 +269,8 @@ net::Task<void> BackendCache::check_losses() {
 
 net::Task<bool> BackendCache::is_only_elsewhere(Digest digest) {
   if (options_.backends == nullptr) co_return false;
-  auto found = co_await metadata_.get_blob(digest, false, metadata::Read::kLocal);
-  if (found && !found->readable()) found = co_await metadata_.get_blob(digest);
+  auto found = co_await metadata_.blobs.get(digest, false, metadata::Read::kLocal);
+  if (found && !found->readable()) found = co_await metadata_.blobs.get(digest);
   if (!found || !found->readable()) co_return found.has_value();
   co_return !found->row->backends.empty() && std::ranges::all_of(found->row->holders, &metadata::Holder::suspect);
 }
@@ -286,7 +286,7 @@ net::Task<void> BackendCache::plan_write_back(std::string name, Digest digest) {
   task.kind = metadata::state::TaskKind::kWriteBackBlob;
   task.digest = digest;
   task.target = std::move(name);
-  co_return co_await metadata_.add_task(metadata_.shards().of(digest), std::move(task));
+  co_return co_await metadata_.tasks.add(metadata_.shards().of(digest), std::move(task));
 }
 
 }  // namespace kraken::blobs

@@ -23,13 +23,13 @@ constexpr Duration kDistrustFor = std::chrono::hours(1);
 net::Task<UploadHints> BackendCache::hints_for(std::string name, Digest digest) {
   UploadHints hints{.digest = digest, .bytes = std::nullopt, .is_kept = true};
   if (auto repository = Repository::parse(name)) hints.repository = *std::move(repository);
-  KR_CO_TRY(const auto needs, co_await metadata_.get_needs(digest));
+  KR_CO_TRY(const auto needs, co_await metadata_.blobs.get_needs(digest));
   if (!needs.refs.empty() || !needs.collection || needs.collection->is_kept) co_return hints;
   hints.is_kept = false;
   if (hints.repository) co_return hints;
-  KR_CO_TRY(const auto members, co_await metadata_.get_members(digest));
+  KR_CO_TRY(const auto members, co_await metadata_.blobs.get_members(digest));
   for (const Repository& member : members) {
-    KR_CO_TRY(const auto own, co_await metadata_.get_blob_in(member, digest));
+    KR_CO_TRY(const auto own, co_await metadata_.blobs.get_in(member, digest));
     if (own.readable()) hints.repository = member;
   }
   co_return hints;
@@ -141,7 +141,7 @@ net::Task<void> BackendCache::store(Fetch& fetch) {
   Resumed object(reopen, std::move(fetch.download), &ranges);
   std::optional<std::uint64_t> rest = session.hints.bytes;
   if (rest) *rest -= std::min(*rest, first);
-  BodyReader body = [&object](std::span<char> into) { return object.read(into); };
+  http::BodyReader body = [&object](std::span<char> into) { return object.read(into); };
   const auto appended = co_await uploads_.append(session.id, first, rest, std::move(body), Resent::kRefuse);
   (void)co_await ranges.stop();
   KR_CO_CHECK(appended);
@@ -156,11 +156,11 @@ net::Task<void> BackendCache::await_other(Fetch& fetch) {
   Session& other = *fetch.run->upload;
   for (std::uint64_t seen = other.grown.version(); !other.abandoned; seen = other.grown.version())
     KR_CO_CHECK(co_await other.grown.wait(seen, options_.upload_ttl));
-  KR_CO_TRY(const auto found, co_await metadata_.get_blob(fetch.digest));
+  KR_CO_TRY(const auto found, co_await metadata_.blobs.get(fetch.digest));
   if (!found.readable() || found.row->holders.empty())
     co_return fail(Code::kUnavailable, "a concurrent fetch of blob {} has failed", fetch.digest.str());
   if (auto repository = Repository::parse(fetch.from.name))
-    KR_CO_CHECK(co_await metadata_.mount(*std::move(repository), fetch.digest));
+    KR_CO_CHECK(co_await metadata_.blobs.mount(*std::move(repository), fetch.digest));
   co_return Result<>();
 }
 

@@ -49,7 +49,7 @@ net::Task<void> mark_cached(const backend::Backends& backends, metadata::Client&
   if (users.empty()) co_return must_stay(digest, "no configured backend has it");
   const Repository& repository = users.front().repository;
   KR_CO_CHECK(co_await prove(*backends.for_blobs(repository.str()), metadata, repository, digest));
-  KR_CO_CHECK(co_await metadata.backed(digest, std::string(metadata::state::kCacheMarker)));
+  KR_CO_CHECK(co_await metadata.blobs.backed(digest, std::string(metadata::state::kCacheMarker)));
   co_return Result<>();
 }
 
@@ -57,7 +57,7 @@ net::Task<void> mark_cached(const backend::Backends& backends, metadata::Client&
 
 net::Task<bool> is_being_purged(const backend::Place& place, metadata::Client& metadata, Digest digest) {
   if (!place.purges) co_return false;
-  KR_CO_TRY(const auto task, co_await metadata.get_purge(digest, place.name));
+  KR_CO_TRY(const auto task, co_await metadata.blobs.get_purge(digest, place.name));
   co_return task.has_value();
 }
 
@@ -72,7 +72,7 @@ net::Task<void> note_source(const backend::Place& place, metadata::Client& metad
   KR_CO_TRY(const bool is_going, co_await is_being_purged(place, metadata, digest));
   if (is_going) co_return Result<>();
   if (place.purges) KR_CO_CHECK(co_await place.backend->stat(place.layout.blob("", digest)));
-  KR_CO_CHECK(co_await metadata.backed(digest, place.name));
+  KR_CO_CHECK(co_await metadata.blobs.backed(digest, place.name));
   co_return Result<>();
 }
 
@@ -89,7 +89,7 @@ net::Task<bool> bring(const backend::Place& place, metadata::Client& metadata, b
     const auto written = co_await place.backend->write(key, file);
     if (!written && !mutant(Mutant::kUnansweredIsBacked)) co_return std::unexpected(written.error());
   }
-  KR_CO_CHECK(co_await metadata.backed(file.digest, place.name));
+  KR_CO_CHECK(co_await metadata.blobs.backed(file.digest, place.name));
   co_return !is_taken;
 }
 
@@ -105,10 +105,10 @@ Result<> may_leave(const Digest& digest, const metadata::BlobFound& found, const
 net::Task<Left> leave_to_backend(const backend::Backends& backends, metadata::Client& metadata, Digest digest,
                                  StoreId store, Evictable what) {
   namespace state = metadata::state;
-  KR_CO_TRY(const auto found, co_await metadata.get_blob(digest));
+  KR_CO_TRY(const auto found, co_await metadata.blobs.get(digest));
   KR_CO_CHECK(may_leave(digest, found, store, what));
   const metadata::BlobRow& row = *found.row;
-  KR_CO_TRY(const auto users, co_await metadata.get_users(digest));
+  KR_CO_TRY(const auto users, co_await metadata.blobs.get_users(digest));
   if (users.size() >= state::kBlobUsersMax) {
     log::warn("blobs.not_evicted", "digest={} error=\"{} or more repositories use it\"", digest.str(), users.size());
     co_return must_stay(digest, "too many repositories use it");
@@ -123,7 +123,7 @@ net::Task<Left> leave_to_backend(const backend::Backends& backends, metadata::Cl
     if (*is_served) continue;
     log::warn("blobs.lost_by_backend", "digest={} backend={} what=\"writing the blob to the backend again\"",
               digest.str(), name);
-    KR_CO_CHECK(co_await metadata.unbacked(digest, name));
+    KR_CO_CHECK(co_await metadata.blobs.unbacked(digest, name));
     co_return Left{.bytes = 0, .lost_by = place};
   }
   if (required.empty()) {

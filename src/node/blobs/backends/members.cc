@@ -13,16 +13,16 @@ constexpr Duration kClaimTimeout = std::chrono::minutes(2);
 net::Task<void> prove_and_mount(const backend::Place& place, metadata::Client& metadata, Repository repository,
                                 Digest digest) {
   KR_CO_CHECK(co_await prove(place, metadata, repository, digest));
-  KR_CO_CHECK(co_await metadata.mount(std::move(repository), digest));
+  KR_CO_CHECK(co_await metadata.blobs.mount(std::move(repository), digest));
   co_return Result<>{};
 }
 
 }  // namespace
 
 net::Task<bool> BackendCache::claim(Repository repository, Digest digest) {
-  KR_CO_TRY(const auto own, co_await metadata_.get_blob_in(repository, digest));
+  KR_CO_TRY(const auto own, co_await metadata_.blobs.get_in(repository, digest));
   if (own.readable()) co_return true;
-  KR_CO_TRY(const auto found, co_await metadata_.get_blob(digest));
+  KR_CO_TRY(const auto found, co_await metadata_.blobs.get(digest));
   if (!found.readable()) co_return false;
   const backend::Place* const place = place_of(repository.str());
   if (place == nullptr) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
@@ -37,7 +37,7 @@ net::Task<bool> BackendCache::claim(Repository repository, Digest digest) {
 net::Task<std::uint64_t> BackendCache::stat_anywhere(Repository repository, Digest digest) {
   constexpr Duration kTimeout = std::chrono::seconds(2);
   const backend::Place* const place = place_of(repository.str());
-  const auto row = co_await metadata_.touch_in(repository, digest);
+  const auto row = co_await metadata_.blobs.touch_in(repository, digest);
   if (!row && row.error().code != Code::kNotFound) co_return std::unexpected(row.error());
   if (row && metadata::is_secured(*row, place == nullptr ? "" : place->name)) co_return row->size;
 

@@ -23,7 +23,7 @@ net::Task<bool> belongs_to(const backend::Place& bucket, metadata::Client& metad
 }  // namespace
 
 net::Task<bool> is_used_by(metadata::Client& metadata, Repository repository, Digest digest) {
-  KR_CO_TRY(const auto users, co_await metadata.get_users(digest, repository, true));
+  KR_CO_TRY(const auto users, co_await metadata.blobs.get_users(digest, repository, true));
   co_return !users.empty() && users.front().repository == repository;
 }
 
@@ -47,7 +47,7 @@ net::Task<std::uint64_t> prove(const backend::Place& place, metadata::Client& me
 
   KR_CO_TRY(const bool is_purged, co_await is_being_purged(place, metadata, digest));
   if (is_purged) co_return none;
-  KR_CO_TRY(const auto needs, co_await metadata.get_needs(digest));
+  KR_CO_TRY(const auto needs, co_await metadata.blobs.get_needs(digest));
   if (std::ranges::count(needs.gone, repository) > 0) co_return none;
   if (place.is_written && metadata.members_only()) {
     KR_CO_TRY(const bool belongs, co_await belongs_to(place, metadata, std::move(repository), digest));

@@ -64,7 +64,7 @@ net::Task<std::optional<metadata::BlobRow>> Describer::record(std::string name, 
   }
   constexpr auto kLocal = metadata::Read::kLocal;
   const auto local =
-      co_await (in ? metadata_.get_blob_in(*in, digest, kLocal) : metadata_.get_blob(digest, false, kLocal));
+      co_await (in ? metadata_.blobs.get_in(*in, digest, kLocal) : metadata_.blobs.get(digest, false, kLocal));
   const auto seen = local && local->readable() ? local->row : std::nullopt;
   if (only_local || (seen && !is_evicted(*seen))) co_return seen;
   auto current = co_await reader_.record(digest, std::move(in));

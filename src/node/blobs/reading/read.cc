@@ -57,7 +57,7 @@ Error no_holder(const Digest& digest, const content::Attempt& attempt) {
 }
 
 net::Task<metadata::BlobRow> ReplicaReader::record(Digest digest, std::optional<Repository> in) {
-  const auto read = [&](metadata::Client& metadata) { return in ? metadata.get_blob_in(*in, digest) : metadata.get_blob(digest); };
+  const auto read = [&](metadata::Client& metadata) { return in ? metadata.blobs.get_in(*in, digest) : metadata.blobs.get(digest); };
   // Without a quorum what a replica knows will do where it says that the blob is there: the digest is checked anyway.
   metadata::Available now(metadata_, kQuorumPatience);
   auto found = co_await read(now.client());

@@ -20,8 +20,8 @@ net::Task<metadata::BlobRow> Reader::record(Checked blob, Consistency consistenc
   KR_CO_TRY(auto in, member(blob.permit));
   if (consistency == Consistency::kStale) {
     constexpr auto kLocal = metadata::Read::kLocal;
-    auto found = co_await (in ? metadata_.get_blob_in(*in, blob.digest, kLocal)
-                              : metadata_.get_blob(blob.digest, false, kLocal));
+    auto found = co_await (in ? metadata_.blobs.get_in(*in, blob.digest, kLocal)
+                              : metadata_.blobs.get(blob.digest, false, kLocal));
     if (found && found->readable()) co_return *std::move(found->row);
   }
   co_return co_await stored_.record(blob.digest, std::move(in));
@@ -44,7 +44,8 @@ net::Task<bool> Reader::admit(Checked blob) {
 
 net::Task<std::uint64_t> Reader::renew(Checked blob) {
   KR_CO_TRY(const auto in, member(blob.permit));
-  KR_CO_TRY(const auto row, co_await (in ? metadata_.touch_in(*in, blob.digest) : metadata_.touch(blob.digest)));
+  KR_CO_TRY(const auto row,
+            co_await (in ? metadata_.blobs.touch_in(*in, blob.digest) : metadata_.blobs.touch(blob.digest)));
   if (metadata::is_lost(row))
     co_return fail(Code::kNotFound, "blob {}: all replicas are lost; push it again", blob.digest.str());
   co_return row.size;
@@ -89,7 +90,7 @@ net::Task<bool> Reader::may_be_in_backend(Checked blob, Code missing) {
   if (missing != Code::kNotFound && missing != Code::kUnavailable) co_return false;
   if (cache_.is_backed(blob.permit.name())) co_return true;
   if (missing == Code::kNotFound) co_return false;
-  const auto found = co_await metadata_.get_blob(blob.digest, false, metadata::Read::kLocal);
+  const auto found = co_await metadata_.blobs.get(blob.digest, false, metadata::Read::kLocal);
   co_return found && found->readable() && !found->row->backends.empty();
 }
 

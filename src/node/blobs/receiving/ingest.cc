@@ -111,7 +111,7 @@ class Pipeline : public std::enable_shared_from_this<Pipeline> {
 /// Reads a body span by span and gives it to its pipeline. Threads: one loop.
 class Feeder : public std::enable_shared_from_this<Feeder> {
  public:
-  Feeder(Pipeline& pipeline, Ingest to, std::optional<std::uint64_t> length, BodyReader body)
+  Feeder(Pipeline& pipeline, Ingest to, std::optional<std::uint64_t> length, http::BodyReader body)
       : pipeline_(pipeline),
         to_(std::move(to)),
         length_(length),
@@ -189,7 +189,7 @@ class Feeder : public std::enable_shared_from_this<Feeder> {
   Pipeline& pipeline_;
   const Ingest to_;
   const std::optional<std::uint64_t> length_;
-  const BodyReader body_;
+  const http::BodyReader body_;
   const std::uint64_t before_;  // bytes of the upload
   std::uint64_t read_ = 0;
   bool is_short_ = false;  // the last span was, so the body has ended
@@ -198,7 +198,7 @@ class Feeder : public std::enable_shared_from_this<Feeder> {
 
 }  // namespace
 
-net::Task<std::uint64_t> ingest(Ingest to, std::optional<std::uint64_t> length, BodyReader body) {
+net::Task<std::uint64_t> ingest(Ingest to, std::optional<std::uint64_t> length, http::BodyReader body) {
   const auto pipeline = std::make_shared<Pipeline>(to);
   const auto feeder = std::make_shared<Feeder>(*pipeline, std::move(to), length, std::move(body));
   auto appended = co_await feeder->run();
@@ -206,7 +206,7 @@ net::Task<std::uint64_t> ingest(Ingest to, std::optional<std::uint64_t> length, 
   co_return appended;
 }
 
-net::Task<std::size_t> fill(std::span<char> into, BodyReader body) {
+net::Task<std::size_t> fill(std::span<char> into, http::BodyReader body) {
   std::size_t filled = 0;
   while (filled < into.size()) {
     KR_CO_TRY(const std::size_t got, co_await body(into.subspan(filled)));
@@ -216,7 +216,7 @@ net::Task<std::size_t> fill(std::span<char> into, BodyReader body) {
   co_return filled;
 }
 
-net::Task<void> skip(std::uint64_t bytes, BodyReader body) {
+net::Task<void> skip(std::uint64_t bytes, http::BodyReader body) {
   std::array<char, 16384> buffer;
   while (bytes > 0) {
     KR_CO_TRY(const std::size_t got,
@@ -228,7 +228,7 @@ net::Task<void> skip(std::uint64_t bytes, BodyReader body) {
   co_return Result<>();
 }
 
-net::Task<void> skip_all(BodyReader body) {
+net::Task<void> skip_all(http::BodyReader body) {
   std::vector<char> buffer(64u << 10);
   for (;;) {
     KR_CO_TRY(const std::size_t got, co_await body(buffer));

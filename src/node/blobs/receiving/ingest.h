@@ -30,13 +30,13 @@ struct Ingest {
 };
 
 /// Appends until the body ends, or exactly `length` bytes: kInvalidArgument if it ends before. Returns the bytes appended.
-net::Task<std::uint64_t> ingest(Ingest to, std::optional<std::uint64_t> length, BodyReader body);
+net::Task<std::uint64_t> ingest(Ingest to, std::optional<std::uint64_t> length, http::BodyReader body);
 
 /// Fills the buffer, short only at the end of the body.
-net::Task<std::size_t> fill(std::span<char> into, BodyReader body);
+net::Task<std::size_t> fill(std::span<char> into, http::BodyReader body);
 /// Reads and drops `bytes` bytes.
-net::Task<void> skip(std::uint64_t bytes, BodyReader body);
+net::Task<void> skip(std::uint64_t bytes, http::BodyReader body);
 /// Reads and drops all of it.
-net::Task<void> skip_all(BodyReader body);
+net::Task<void> skip_all(http::BodyReader body);
 
 }  // namespace kraken::blobs

@@ -153,7 +153,7 @@ net::Task<bool> Uploads::outcome_of(std::shared_ptr<Commit> ending, UploadId id,
     if (ending->ended) break;
     KR_CO_CHECK(co_await ending->ended_event.wait(seen, kPushMax));
   }
-  if (ending->outcome) KR_CO_CHECK(co_await metadata_.touch(digest));  // somebody may have deleted it since
+  if (ending->outcome) KR_CO_CHECK(co_await metadata_.blobs.touch(digest));  // somebody may have deleted it since
   co_return ending->outcome;
 }
 
@@ -173,8 +173,8 @@ net::Task<bool> Uploads::push(std::shared_ptr<Session> session, Digest digest) {
 
   const metadata::PushId mark = metadata_.new_mark();
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
-    auto arrived = co_await metadata_.arrive(digest, mark, session->hints.repository, session->hints.is_kept,
-                                             session->hints.origin == UploadHints::Origin::kPush);
+    auto arrived = co_await metadata_.blobs.arrive(digest, mark, session->hints.repository, {.is_kept = session->hints.is_kept,
+                                                    .is_charged = session->hints.origin == UploadHints::Origin::kPush});
     if (!arrived && arrived.error().code == Code::kOutcomeUnknown) continue;
     if (!arrived) co_return std::unexpected(std::move(arrived).error());
     // From here on files may appear under blobs/: a scrub that finds one sees the mark.
@@ -187,7 +187,7 @@ net::Task<bool> Uploads::push(std::shared_ptr<Session> session, Digest digest) {
     metadata::state::Commit command{.digest = digest, .push = mark, .generation = arrived->generation, .holders = holders,
                                     .metainfo = metainfo, .owners = static_cast<std::uint32_t>(owners_count()),
                                     .write_back = std::nullopt};
-    auto committed = co_await metadata_.commit(std::move(command));
+    auto committed = co_await metadata_.blobs.commit(std::move(command));
     if (committed) {
       metainfo_cache_.put(std::move(committed->metainfo));
       counters().push_seconds.observe(std::chrono::duration<double>(system_clock().monotonic() - began).count());
@@ -208,7 +208,7 @@ net::Task<void> Uploads::push_again(Digest digest) {
   const auto file = std::make_shared<const blob::Blob>(std::move(opened));
   KR_CO_TRY(const UploadId id, co_await start_upload({.digest = digest, .bytes = file->bytes, .reserve = blob::Reserve::kKept}));
   const auto at = std::make_shared<std::uint64_t>(0);
-  BodyReader read = [this, file, at](std::span<char> into) {
+  http::BodyReader read = [this, file, at](std::span<char> into) {
     return file_pool_.run([file, at, into]() -> Result<std::size_t> {
       KR_TRY(const std::size_t got, file::read_at(file->fd.get(), into.first(std::min<std::uint64_t>(into.size(), file->bytes - *at)), *at));
       *at += got;

@@ -19,12 +19,12 @@ constexpr std::size_t kFirstBytes = 64u << 10;
 constexpr Duration kBusyPatience = std::chrono::minutes(2);
 
 /// `first`, and then what `rest` gives.
-BodyReader joined(std::string first, BodyReader rest) {
+http::BodyReader joined(std::string first, http::BodyReader rest) {
   struct Left {
     std::string bytes;
     std::size_t at = 0;
   };
-  static constexpr auto kRead = [](std::shared_ptr<Left> left, BodyReader then,
+  static constexpr auto kRead = [](std::shared_ptr<Left> left, http::BodyReader then,
                                    std::span<char> into) -> net::Task<std::size_t> {
     if (left->at == left->bytes.size()) co_return co_await then(into);
     const std::size_t got = left->bytes.copy(into.data(), into.size(), left->at);
@@ -36,11 +36,11 @@ BodyReader joined(std::string first, BodyReader rest) {
   };
 }
 
-BodyReader metered(std::shared_ptr<UploadMeter> meter, std::uint64_t received, BodyReader body) {
+http::BodyReader metered(std::shared_ptr<UploadMeter> meter, std::uint64_t received, http::BodyReader body) {
   struct Reader {
     std::shared_ptr<UploadMeter> meter;
     std::uint64_t bytes;
-    BodyReader body;
+    http::BodyReader body;
     net::Task<std::size_t> read(std::span<char> into) {
       KR_CO_TRY(const std::size_t got, co_await body(into));
       KR_CO_CHECK(co_await meter->grow(bytes += got, {into.data(), got}));
@@ -241,12 +241,12 @@ net::Task<void> Uploads::open_file(std::shared_ptr<Session> session) {
 }
 
 net::Task<std::uint64_t> Uploads::append(UploadId id, std::optional<std::uint64_t> offset,
-                                         std::optional<std::uint64_t> length, BodyReader body, Resent resent) {
+                                         std::optional<std::uint64_t> length, http::BodyReader body, Resent resent) {
   return receive(id, offset, length, std::move(body), resent, std::nullopt);
 }
 
 net::Task<void> Uploads::append_last(UploadId id, DigestName name, std::optional<std::uint64_t> offset,
-                                     std::optional<std::uint64_t> length, BodyReader body) {
+                                     std::optional<std::uint64_t> length, http::BodyReader body) {
   Last last{name.sha256()};
   if (!last.digest) {
     // Known where this request, or another with the same bytes, came before.
@@ -259,7 +259,7 @@ net::Task<void> Uploads::append_last(UploadId id, DigestName name, std::optional
 }
 
 net::Task<std::uint64_t> Uploads::receive(UploadId id, std::optional<std::uint64_t> offset,
-                                          std::optional<std::uint64_t> length, BodyReader body, Resent resent,
+                                          std::optional<std::uint64_t> length, http::BodyReader body, Resent resent,
                                           std::optional<Last> last) {
   KR_CO_TRY(const LeasedSession taken, co_await take(id, std::nullopt));
   if (const auto& ending = taken.ending) {

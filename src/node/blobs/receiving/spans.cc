@@ -14,7 +14,7 @@ constexpr std::uint64_t kSpanBytes = Midstates::kSpanBytes;
 net::Task<std::uint64_t> known_length(std::uint64_t bytes) { co_return bytes; }
 
 struct Reader {
-  BodyReader body;
+  http::BodyReader body;
   std::shared_ptr<Midstates> midstates;
   std::uint64_t offset = 0;    // in the blob
   std::uint64_t span_end = 0;  // of the span whose midstates were read last
@@ -48,7 +48,7 @@ http::GrowingFile with_midstates(Body body) {
   return {.fd = body.fd, .length = std::move(body.grown), .preface = std::move(preface), .part_bytes = kSpanBytes};
 }
 
-BodyReader without_midstates(BodyReader body, std::shared_ptr<Midstates> into) {
+http::BodyReader without_midstates(http::BodyReader body, std::shared_ptr<Midstates> into) {
   const auto reader = std::make_shared<Reader>(Reader{std::move(body), std::move(into)});
   return [reader](std::span<char> buffer) { return reader->read(buffer); };
 }

@@ -13,6 +13,6 @@ namespace kraken::blobs {
 http::GrowingFile with_midstates(Body body);
 /// The blob's own bytes of such a body. The midstates of a span are in `into` before the first of its bytes is read.
 /// kInvalidArgument where the body ends within them.
-BodyReader without_midstates(BodyReader body, std::shared_ptr<Midstates> into);
+http::BodyReader without_midstates(http::BodyReader body, std::shared_ptr<Midstates> into);
 
 }  // namespace kraken::blobs

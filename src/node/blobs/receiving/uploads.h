@@ -105,11 +105,11 @@ class Uploads : public Component {
   /// minutes. Returns the bytes now there; those that arrived before a failure of the body may count. A body that
   /// failed may come again from its beginning: without `offset` it is taken for that.
   net::Task<std::uint64_t> append(UploadId id, std::optional<std::uint64_t> offset, std::optional<std::uint64_t> length,
-                                  BodyReader body, Resent resent = Resent::kRefuse);
+                                  http::BodyReader body, Resent resent = Resent::kRefuse);
   /// The same for the body of a request that will commit `digest`. Such a request may come again, after an answer that
   /// got lost or an error that may pass: what it brought before is read and dropped.
   net::Task<void> append_last(UploadId id, DigestName digest, std::optional<std::uint64_t> offset,
-                              std::optional<std::uint64_t> length, BodyReader body);
+                              std::optional<std::uint64_t> length, http::BodyReader body);
   /// Bytes received so far; kNotFound. Whoever is told goes on from there.
   Result<std::uint64_t> upload_bytes(const UploadId& id) const;
   /// kNotFound where there is none. kConflict: it is being stored.
@@ -153,7 +153,7 @@ class Uploads : public Component {
   };
   /// Both of them. `last`: the request is answered after that.
   net::Task<std::uint64_t> receive(UploadId id, std::optional<std::uint64_t> offset,
-                                   std::optional<std::uint64_t> length, BodyReader body, Resent resent,
+                                   std::optional<std::uint64_t> length, http::BodyReader body, Resent resent,
                                    std::optional<Last> last);
   /// Gives the session its place and its file, unless it has them. REQUIRES: the caller has the lease.
   net::Task<void> open_file(std::shared_ptr<Session> session);

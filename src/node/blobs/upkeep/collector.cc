@@ -18,9 +18,9 @@ constexpr Duration kReleasePatience = std::chrono::seconds(3);
 }  // namespace
 
 net::Task<void> Collector::remove(Digest digest) {
-  KR_CO_TRY(const auto found, co_await metadata_.get_blob(digest));
+  KR_CO_TRY(const auto found, co_await metadata_.blobs.get(digest));
   if (!found.readable()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
-  KR_CO_CHECK(co_await metadata_.delete_blob(digest));
+  KR_CO_CHECK(co_await metadata_.blobs.remove(digest));
   std::map<std::string, std::vector<Digest>> by_label{{options_.self, {digest}}};
   for (const metadata::Holder& holder : found.row->holders) by_label[holder.label] = {digest};
   co_return co_await tell_holders(std::move(by_label));
@@ -31,8 +31,8 @@ net::Task<std::vector<metadata::Holder>> Collector::collect_record(metadata::sta
                                                                    std::optional<Duration> grace) {
   const Digest digest = task.row.digest;
   // Whom to tell, no more.
-  KR_CO_TRY(auto found, co_await metadata_.get_blob(digest, false, metadata::Read::kLocal));
-  KR_CO_TRY(const auto left, co_await metadata_.collect(std::move(task), grace));
+  KR_CO_TRY(auto found, co_await metadata_.blobs.get(digest, false, metadata::Read::kLocal));
+  KR_CO_TRY(const auto left, co_await metadata_.blobs.collect(std::move(task), grace));
   if (!found.readable()) co_return std::vector<metadata::Holder>();
   if (left) {
     if (left->state == metadata::BlobState::kCondemned && found.row->state == metadata::BlobState::kLive)
@@ -69,7 +69,10 @@ net::Task<void> Collector::tell_holders(std::map<std::string, std::vector<Digest
   for (auto& [label, digests] : by_label) {
     told.push_back(label == options_.self
                        ? release_here(std::move(digests))
-                       : net::with_deadline(kReleasePatience, peers_.release(label, std::move(digests)), "release"));
+                       : net::with_deadline(
+                             kReleasePatience,
+                             peers_.command(label, api::kBetweenNodes.release(api::BetweenNodes::Release::of(digests))),
+                             "release"));
   }
   for (const auto& released : co_await net::parallel(std::move(told), by_label.size()))
     if (!released) log::debug("blobs.not_released", "error={}", released.error().to_string());
@@ -86,7 +89,7 @@ net::Task<void> Collector::release_here(std::vector<Digest> digests) {
   for (const Digest& digest : digests) {
     KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kReleasePatience));
     guards->push_back(std::move(guard));
-    reads.push_back(metadata_.get_blob(digest));
+    reads.push_back(metadata_.blobs.get(digest));
   }
   const auto records = co_await net::parallel(std::move(reads), kReleasedMax);
   std::vector<Digest> orphans;

@@ -111,14 +111,14 @@ net::Task<std::shared_ptr<blob::Upload>> Disk::create_upload(std::string name, s
   co_return shared(std::move(*upload));
 }
 
-BodyReader Disk::making_room(BodyReader body, blob::Reserve reserve) {
+http::BodyReader Disk::making_room(http::BodyReader body, blob::Reserve reserve) {
   if (!can_reclaim_ || reserve == blob::Reserve::kUsed) return body;
   return [this, reserve, body = std::move(body), progress = std::make_shared<BodyProgress>()](std::span<char> into) {
     return read_with_room(body, reserve, progress, into);
   };
 }
 
-net::Task<std::size_t> Disk::read_with_room(BodyReader body, blob::Reserve reserve,
+net::Task<std::size_t> Disk::read_with_room(http::BodyReader body, blob::Reserve reserve,
                                             std::shared_ptr<BodyProgress> progress, std::span<char> into) {
   if (progress->read + into.size() > progress->checked) {
     // What was read may still be in buffers, and the file is allocated ahead of its writes. If there is no room, the
@@ -146,9 +146,9 @@ net::Task<std::string> Disk::room_elsewhere() {
   std::string others;
   for (const ring::Member& member : ring_.get()->members()) {
     if (member.label == options_.self) continue;
-    const auto room = co_await net::with_deadline(kAsk, peers_.has_room(member.label));
+    const auto room = co_await net::with_deadline(kAsk, peers_.look(member.label));
     if (!room && room.error().code == Code::kCancelled) co_return std::unexpected(room.error());
-    if (room && *room) co_return member.label;
+    if (room && !room->is_full) co_return member.label;
     others += fmt::format(", {} {}", member.label, room ? "is full" : "is unreachable");
   }
   if (const std::string why = failure(); !why.empty())

@@ -22,7 +22,7 @@ class Disk : public Component {
   /// A file with `bytes` allocated to it. Evicts again if other uploads took the space that `make_room` had freed.
   net::Task<std::shared_ptr<blob::Upload>> create_upload(std::string name, std::uint64_t bytes, blob::Reserve reserve);
   /// A body that makes room for itself as it is read.
-  BodyReader making_room(BodyReader body, blob::Reserve reserve);
+  http::BodyReader making_room(http::BodyReader body, blob::Reserve reserve);
   net::Task<bool> has_room_here();
   /// The label of another node that takes uploads, for a node whose disk is full. kDiskFull: none does.
   net::Task<std::string> room_elsewhere();
@@ -59,8 +59,8 @@ class Disk : public Component {
   net::Task<void> borrow_room(std::uint64_t bytes, Allocate allocate);
   net::Task<void> evict_for(std::uint64_t bytes, blob::Reserve reserve, Allocate allocate = {});
   net::Task<void> reclaim(std::uint64_t bytes, blob::Reserve reserve, Evictable what);
-  net::Task<std::size_t> read_with_room(BodyReader body, blob::Reserve reserve, std::shared_ptr<BodyProgress> progress,
-                                        std::span<char> into);
+  net::Task<std::size_t> read_with_room(http::BodyReader body, blob::Reserve reserve,
+                                        std::shared_ptr<BodyProgress> progress, std::span<char> into);
 
   Reclaimer reclaimer_;  // read once can_reclaim_ is set
   std::atomic<bool> can_reclaim_{false};

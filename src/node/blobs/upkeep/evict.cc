@@ -16,7 +16,7 @@ net::Task<std::uint64_t> BackendCache::evict(Digest digest, Evictable what) {
   what.cached = what.cached &&
                 std::ranges::any_of(options_.backends->places(), [](const auto& place) { return !place->is_written; });
   // Most blobs stay, and this node's replica knows that without asking anybody.
-  KR_CO_TRY(const auto known, co_await metadata_.get_blob(digest, false, metadata::Read::kLocal));
+  KR_CO_TRY(const auto known, co_await metadata_.blobs.get(digest, false, metadata::Read::kLocal));
   KR_CO_CHECK(may_leave(digest, known, store_.id(), what));
 
   KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));

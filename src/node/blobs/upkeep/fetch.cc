@@ -33,7 +33,7 @@ net::Task<void> Replicas::check_local(Digest digest) {
 
 net::Task<void> Replicas::ensure_local_now(Digest digest) {
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
-    KR_CO_TRY(auto found, co_await metadata_.get_blob(digest));
+    KR_CO_TRY(auto found, co_await metadata_.blobs.get(digest));
     if (!found.readable()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
     std::shared_ptr<blob::Upload> fetched;
     Result<> local = fail(Code::kNotFound, "");
@@ -49,7 +49,7 @@ net::Task<void> Replicas::ensure_local_now(Digest digest) {
     }
     // From here on nobody else places, enters or unlinks it on this node.
     KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
-    KR_CO_TRY(auto now, co_await metadata_.get_blob(digest));
+    KR_CO_TRY(auto now, co_await metadata_.blobs.get(digest));
     if (!now.readable()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
     if (fetched) {
       KR_CO_CHECK(co_await file_pool_.run([fetched] { return fetched->place(); }));
@@ -59,7 +59,7 @@ net::Task<void> Replicas::ensure_local_now(Digest digest) {
     const metadata::Holder* const named = now.row->holder(store_.id());
     if (named != nullptr && !named->suspect) co_return Result<>();
     metadata::Holder holder{.store = store_.id(), .label = options_.self, .suspect = false};
-    auto entered = co_await metadata_.enter(digest, std::move(holder), now.row->generation);
+    auto entered = co_await metadata_.blobs.enter(digest, std::move(holder), now.row->generation);
     if (entered) co_return Result<>();
     const Code code = entered.error().code;
     if (code != Code::kConflict && code != Code::kOutcomeUnknown) co_return std::unexpected(std::move(entered).error());
@@ -108,7 +108,7 @@ net::Task<std::shared_ptr<blob::Upload>> Replicas::download(Digest digest, metad
   if (named != nullptr && !named->suspect) {
     if (answered && row.holders.size() == 1 && metadata::worth_of(row) == metadata::Worth::kRequired)
       log::error("blobs.last_copy_lost", "digest={} what=\"the only replica is missing or corrupt; push it again\"", digest.str());
-    auto noted = co_await metadata_.suspect(digest, store_.id());
+    auto noted = co_await metadata_.blobs.suspect(digest, store_.id());
     (void)noted;  // for the operator; the next attempt notes it again
   }
   co_return fail(Code::kUnavailable, "blob {}: cannot fetch it from any other node{}", digest.str(), why);
@@ -128,7 +128,7 @@ net::Task<void> Replicas::repair(Digest digest) {
       events::record("blob_damaged", digest.str(), fmt::format("the copy on {} is corrupt and was set aside", options_.self));
     } else if (good.error().code == Code::kNotFound) {
       // Whoever reported it may have read the record before this store let go of the blob.
-      KR_CO_TRY(auto found, co_await metadata_.get_blob(digest));
+      KR_CO_TRY(auto found, co_await metadata_.blobs.get(digest));
       if (!found.readable() || found.row->holder(store_.id()) == nullptr) co_return Result<>();
     }
   }
@@ -140,7 +140,7 @@ net::Task<void> Replicas::repair(Digest digest) {
 }
 
 net::Task<void> Replicas::stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes,
-                                     BodyReader body, Framing framing, blob::Reserve reserve) {
+                                     http::BodyReader body, Framing framing, blob::Reserve reserve) {
   {
     const std::scoped_lock lock(mutex_);
     if (staged_.size() >= options_.uploads_max) {

@@ -69,7 +69,7 @@ class HashScrubber {
   MonotonicTime due_at_ = MonotonicTime::max();  // of the next unrequested pass; the first step sets it
 
   mutable std::mutex mutex_;
-  Status status_;     // by mutex_
+  Status status_;           // by mutex_
   net::WorkerScope scope_;  // last
 };
 

@@ -28,7 +28,7 @@ net::Task<void> Replicas::let_go_here(Digest digest, std::uint64_t epoch) {
   if (ring->epoch() < epoch) {
     co_return fail(Code::kUnavailable, "node {} has not adopted ring {} yet and still uses ring {}", options_.self, epoch, ring->epoch());
   }
-  KR_CO_TRY(auto found, co_await metadata_.get_blob(digest));
+  KR_CO_TRY(auto found, co_await metadata_.blobs.get(digest));
   if (!found.readable()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
   if (found.row->holder(store_.id()) == nullptr && !store_.has(digest)) {
     co_return fail(Code::kNotFound, "node {} has no replica of blob {}", options_.self, digest.str());
@@ -53,7 +53,7 @@ net::Task<void> Replicas::let_go_locked(Digest digest, metadata::BlobRow row, st
     }
     stores.push_back(held->store);
   }
-  KR_CO_CHECK(co_await metadata_.leave(digest, store_.id(), row.generation, std::move(stores)));
+  KR_CO_CHECK(co_await metadata_.blobs.leave(digest, store_.id(), row.generation, std::move(stores)));
   KR_CO_CHECK(co_await remove_file(digest));
   counters().let_go.add();
   co_return Result<>();
@@ -75,7 +75,7 @@ net::Task<Scrubbed> Replicas::scrub(Digest digest, Orphans orphans) {
 
 net::Task<Scrubbed> Replicas::scrub_locked(Digest digest, Orphans orphans) {
   KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
-  KR_CO_TRY(auto found, co_await metadata_.get_blob(digest));
+  KR_CO_TRY(auto found, co_await metadata_.blobs.get(digest));
   auto bytes = co_await file_pool_.run([this, digest] { return store_.size_of(digest); });
   if (!bytes && bytes.error().code != Code::kNotFound) co_return std::unexpected(std::move(bytes).error());
   if (!found.row) {
@@ -129,10 +129,10 @@ net::Task<void> Replicas::replace_corrupt(Digest digest, std::function<bool()> i
 net::Task<Scrubbed> Replicas::forget_missing(Digest digest) {
   log::error("blobs.file_missing", "digest={} what=\"the replica is missing from this disk and will be restored from another node\"", digest.str());
   events::record("blob_missing", digest.str(), fmt::format("the copy on {} is missing", options_.self));
-  auto lost = co_await metadata_.lost(digest, store_.id(), static_cast<std::uint32_t>(owners_count()));
+  auto lost = co_await metadata_.blobs.lost(digest, store_.id(), static_cast<std::uint32_t>(owners_count()));
   if (lost) co_return Scrubbed::kMissing;
   if (lost.error().code != Code::kConflict) co_return std::unexpected(std::move(lost).error());
-  KR_CO_CHECK(co_await metadata_.suspect(digest, store_.id()));
+  KR_CO_CHECK(co_await metadata_.blobs.suspect(digest, store_.id()));
   co_return Scrubbed::kSuspect;
 }
 

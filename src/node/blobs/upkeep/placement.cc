@@ -7,7 +7,7 @@
 namespace kraken::blobs {
 
 net::Task<Placement::State> Placement::of(Digest digest) {
-  KR_CO_TRY(auto found, co_await metadata_.get_blob(digest));
+  KR_CO_TRY(auto found, co_await metadata_.blobs.get(digest));
   State placement;
   placement.exists = found.readable();
   if (!placement.exists) co_return placement;
@@ -18,9 +18,9 @@ net::Task<Placement::State> Placement::of(Digest digest) {
     bool has = named != found.row->holders.end() && !named->suspect;
     if (has) {
       // A node whose disk was lost is back under its label, but as another store.
-      Result<StoreId> now = store_.id();
-      if (owner != options_.self) now = co_await peers_.store_id(owner);
-      has = !now || found.row->holder(*now) != nullptr;
+      Result<api::StoreState> now = api::StoreState{.store = store_.id()};
+      if (owner != options_.self) now = co_await peers_.look(owner);
+      has = !now || found.row->holder(now->store) != nullptr;
     }
     if (!has) placement.missing.push_back(owner);
   }
@@ -28,7 +28,7 @@ net::Task<Placement::State> Placement::of(Digest digest) {
 }
 
 net::Task<bool> Placement::present(Digest digest, std::optional<Repository> in) {
-  auto row = co_await (in ? metadata_.touch_in(*in, digest) : metadata_.touch(digest));
+  auto row = co_await (in ? metadata_.blobs.touch_in(*in, digest) : metadata_.blobs.touch(digest));
   if (!row && row.error().code == Code::kNotFound) co_return false;
   if (!row) co_return std::unexpected(std::move(row).error());
   KR_CO_TRY(const auto have, co_await replicas_.who_has(digest, row->holders));
@@ -37,10 +37,10 @@ net::Task<bool> Placement::present(Digest digest, std::optional<Repository> in) 
 
 net::Task<bool> Placement::mount(Repository repository, Digest digest, std::optional<Repository> from) {
   if (from) {
-    KR_CO_TRY(const auto there, co_await metadata_.get_blob_in(*std::move(from), digest));
+    KR_CO_TRY(const auto there, co_await metadata_.blobs.get_in(*std::move(from), digest));
     if (!there.readable()) co_return false;
   }
-  const auto row = co_await metadata_.mount(std::move(repository), digest);
+  const auto row = co_await metadata_.blobs.mount(std::move(repository), digest);
   if (!row && row.error().code != Code::kNotFound) co_return std::unexpected(row.error());
   co_return row.has_value() && !metadata::is_lost(*row);
 }

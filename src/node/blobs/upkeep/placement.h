@@ -27,7 +27,7 @@ class Placement : public Component {
   net::Task<void> ensure_local(Digest digest);
   /// `ensure_local` on any node.
   net::Task<void> ensure_on(const std::string& label, Digest digest) {
-    return label == options_.self ? ensure_local(digest) : peers_.fetch(label, digest);
+    return label == options_.self ? ensure_local(digest) : peers_.command(label, api::kBetweenNodes.fetch({digest}));
   }
 
  private:

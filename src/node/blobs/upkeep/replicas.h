@@ -34,7 +34,7 @@ class Replicas : public Component {
   /// This node's file failed a check: it is set aside and fetched again, in the background.
   void damaged(const Digest& digest);
   net::Task<void> stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes,
-                             BodyReader body, Framing framing = Framing::kPlain,
+                             http::BodyReader body, Framing framing = Framing::kPlain,
                              blob::Reserve reserve = blob::Reserve::kKept);
   /// Bytes that this node got by itself. `place_here` checks their digest.
   void stage(std::string transfer, std::shared_ptr<blob::Upload> upload);

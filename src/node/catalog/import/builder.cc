@@ -6,8 +6,9 @@
 #include "src/base/log.h"
 #include "src/net/parallel.h"
 #include "src/node/blobs/receiving/uploads.h"
+#include "src/node/catalog/catalog.h"
+#include "src/node/catalog/manifest_push.h"
 #include "src/node/metadata/lost.h"
-#include "src/node/metadata/manifest_push.h"
 #include "src/registry/hub/names.h"
 
 namespace kraken::hub {
@@ -94,7 +95,7 @@ net::Task<Digest> Builder::fetch(Job& job, const artifact::File& file) {
   KR_CO_TRY(const auto slot, co_await downloads_.take());
   const std::string key = Digest::of(file.git_hash + " " + job.repository.str()).hex();
   if (const auto known = stored_.find(key, system_clock().wall())) {
-    const auto row = co_await metadata_.touch_in(job.repository, *known);
+    const auto row = co_await metadata_.blobs.touch_in(job.repository, *known);
     if (row && !metadata::is_lost(*row)) co_return *known;
   }
   KR_CO_TRY(auto response, co_await job.hub.download(job.revision, file.path));
@@ -131,9 +132,9 @@ net::Task<Digest> Builder::commit(Job& job, artifact::Packed packed) {
   KR_CO_CHECK(co_await store(job.repository, Digest::of(packed.config), packed.config));
   KR_CO_CHECK(co_await store(job.repository, digest, packed.manifest));
   KR_CO_TRY(auto manifest, Manifest::parse(packed.manifest, ""));
-  auto push = metadata::push_of(job.repository, digest, packed.manifest.size(), std::move(manifest));
+  auto push = catalog::push_of(job.repository, digest, packed.manifest.size(), std::move(manifest));
   push.provenance = metadata::Provenance{.origin = metadata::Origin::kCached};
-  KR_CO_CHECK(co_await metadata::import_manifest(metadata_, push));
+  KR_CO_CHECK(co_await catalog::import_manifest(catalog_, push));
   // A refusal is a success: a push or another import came first.
   const metadata::state::Retag tag{.repository = job.repository,
                                    .tags = {job.tag},

@@ -5,6 +5,7 @@
 #include "src/base/ttl_cache.h"
 #include "src/core/artifact/files.h"
 #include "src/node/blobs/service.h"
+#include "src/node/catalog/catalog.h"
 #include "src/node/metadata/client.h"
 #include "src/registry/hub/listing.h"
 #include "storage/backend/huggingface/hub_client.h"
@@ -15,8 +16,8 @@ namespace kraken::hub {
 class Builder {
  public:
   /// The references outlive it.
-  Builder(metadata::Client& metadata, blobs::Service& blobs, net::FilePool& pool)
-      : metadata_(metadata), blobs_(blobs), pool_(pool) {}
+  Builder(catalog::Catalog& catalog, blobs::Service& blobs, net::FilePool& pool)
+      : catalog_(catalog), blobs_(blobs), pool_(pool) {}
 
   /// kTooLarge beyond `count_max`. Leaves out the paths that a manifest cannot have.
   net::Task<artifact::Files> list(backend::HubClient& hub, backend::HubRevision revision, std::size_t count_max);
@@ -37,7 +38,8 @@ class Builder {
   net::Task<> store(Repository repository, Digest digest, std::string_view content);
   net::Task<Digest> commit(Job& job, artifact::Packed packed);
 
-  metadata::Client& metadata_;
+  catalog::Catalog& catalog_;
+  metadata::Client& metadata_ = catalog_.metadata();
   blobs::Service& blobs_;
   net::FilePool& pool_;
   backend::Slots lists_{8};

@@ -40,7 +40,7 @@ net::Task<Digest> Importer::resolve(backend::HubClient& hub, QualifiedTag name) 
   if (is_file) co_return fail(Code::kNotFound, "{} is not the name of a revision", name.tag.str());
   KR_CO_TRY(const auto revision, co_await find_revision(hub, {name.repository, part.revision}));
   if (!revision.is_confirmed && !names_commit(name.tag)) {
-    KR_CO_TRY(const auto cached, co_await deps_.metadata.get_tag(name.repository, name.tag));
+    KR_CO_TRY(const auto cached, co_await deps_.metadata.tags.get(name.repository, name.tag));
     if (cached.row) co_return fail(Code::kUnavailable, "the hub has not confirmed {}", name.str());
   }
   KR_CO_TRY(const TagName commit, tag_of_part({tag_of(revision.commit).value(), part.name}));
@@ -104,7 +104,7 @@ net::Task<std::string> Importer::spelled_id(const backend::HubClient& hub, Repos
   const std::string& prefix = hub.options().strip_prefix;
   const std::size_t stripped = repository.str().starts_with(prefix) ? prefix.size() : 0;
   KR_CO_TRY(const std::string id, id_of(repository.str().substr(stripped)));
-  KR_CO_TRY(const auto page, co_await deps_.metadata.list_tags(repository, "", 1));
+  KR_CO_TRY(const auto page, co_await deps_.metadata.tags.list(repository, "", 1));
   for (const auto& tag : page.tags) {
     const auto files = co_await files_of(repository, tag.row.digest);
     if (files && http::equal_ignoring_case((*files)->hub_id, id)) co_return (*files)->hub_id;
@@ -114,9 +114,9 @@ net::Task<std::string> Importer::spelled_id(const backend::HubClient& hub, Repos
 }
 
 net::Task<std::optional<Digest>> Importer::imported(QualifiedTag commit) {
-  KR_CO_TRY(const auto tag, co_await deps_.metadata.get_tag(commit.repository, commit.tag));
+  KR_CO_TRY(const auto tag, co_await deps_.metadata.tags.get(commit.repository, commit.tag));
   if (!tag.row || !tag.row->provenance.is_imported()) co_return std::nullopt;
-  KR_CO_TRY(const auto blob, co_await deps_.metadata.get_blob(tag.row->digest));
+  KR_CO_TRY(const auto blob, co_await deps_.metadata.blobs.get(tag.row->digest));
   if (!blob.readable() || metadata::is_lost(*blob.row)) co_return std::nullopt;
   co_return tag.row->digest;
 }

@@ -2,12 +2,11 @@
 // A node's side of the `huggingface` upstream: resolves revisions, chooses the node that imports a commit, and finds
 // the file that a blob is. Threads: any loop. Lifetime: the Workers stop before the references go.
 
-#include "src/core/ring/current.h"
 #include "src/net/workers.h"
 #include "src/node/blobs/runs.h"
+#include "src/node/catalog/catalog.h"
 #include "src/node/catalog/import/builder.h"
 #include "src/node/catalog/import/upstream_reads.h"
-#include "src/node/metadata/manifest_push.h"
 #include "src/node/peers/nodes.h"
 #include "src/registry/content/store.h"
 #include "src/registry/hub/imports.h"
@@ -26,7 +25,7 @@ class Importer final : public Imports, public backend::HubCatalog {
     metadata::Client& metadata;
     blobs::Service& blobs;
     const content::Store& store;
-    metadata::ManifestReader read;
+    catalog::Catalog& catalog;
     net::FilePool& pool;
     const peers::Nodes& nodes;
     /// The labels of the responding nodes that precede this one in the ring's order for a key.
@@ -86,7 +85,7 @@ class Importer final : public Imports, public backend::HubCatalog {
   net::Task<std::shared_ptr<const artifact::Files>> files_of(Repository repository, Digest manifest);
 
   const Deps deps_;
-  Builder builder_{deps_.metadata, deps_.blobs, deps_.pool};
+  Builder builder_{deps_.catalog, deps_.blobs, deps_.pool};
   TtlCache<std::string> spellings_{1000};                       // by repository
   TtlCache<bool> at_hub_{1000};                                 // repositories that lacked only a revision
   TtlCache<bool> importing_{1000};                              // branches whose current commit is being imported

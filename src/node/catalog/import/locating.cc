@@ -8,7 +8,7 @@ namespace kraken::hub {
 using namespace std::chrono_literals;
 
 net::Task<std::vector<Digest>> Importer::candidates(Repository repository, Digest digest) {
-  KR_CO_TRY(const auto needs, co_await deps_.metadata.get_needs(digest));
+  KR_CO_TRY(const auto needs, co_await deps_.metadata.blobs.get_needs(digest));
   std::vector<Digest> manifests;
   for (const auto& ref : needs.refs) {
     if (ref.manifest == digest) co_return std::vector<Digest>();  // reading it would wait for this very lookup
@@ -16,7 +16,7 @@ net::Task<std::vector<Digest>> Importer::candidates(Repository repository, Diges
   }
   if (!manifests.empty() || needs.refs.size() < metadata::state::kNeedsShown) co_return manifests;
   // Hundreds of models may share a tokenizer.
-  KR_CO_TRY(const auto page, co_await deps_.metadata.list_tags(repository, "", metadata::state::kPageMax));
+  KR_CO_TRY(const auto page, co_await deps_.metadata.tags.list(repository, "", metadata::state::kPageMax));
   for (const auto& tag : page.tags)
     if (tag.row.digest != digest) manifests.push_back(tag.row.digest);
   co_return manifests;
@@ -69,7 +69,7 @@ net::Task<Importer::Location> Importer::locate_in_main(backend::HubClient& hub, 
 
 net::Task<std::shared_ptr<const artifact::Files>> Importer::files_of(Repository repository, Digest manifest) {
   if (auto known = files_.find(manifest.hex(), system_clock().wall())) co_return *std::move(known);
-  KR_CO_TRY(const std::string body, co_await deps_.read(std::move(repository), manifest));
+  KR_CO_TRY(const std::string body, co_await deps_.catalog.read_body(std::move(repository), manifest));
   KR_CO_TRY(auto parsed, co_await deps_.pool.run([&body] { return artifact::parse(body); }));
   auto files = std::make_shared<const artifact::Files>(std::move(parsed));
   remember(files_, manifest.hex(), files, 1h);

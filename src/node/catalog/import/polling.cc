@@ -3,7 +3,7 @@
 #include "src/base/log.h"
 #include "src/net/deadline.h"
 #include "src/node/catalog/import/importer.h"
-#include "src/node/metadata/catalog.h"
+#include "src/node/catalog/lookup.h"
 #include "src/node/metadata/client_ask.h"
 #include "src/registry/hub/names.h"
 #include "src/registry/hub/unverified_ranges.h"
@@ -39,7 +39,7 @@ backend::HubClient* Importer::hub_for(const QualifiedTag& name) const {
 net::Task<std::optional<std::string>> Importer::find_stored(ImportRequest request) {
   const Repository& repository = request.name.repository;
   const TagName& tag = request.name.tag;
-  KR_CO_TRY(const auto exact, co_await deps_.metadata.get_tag(repository, tag));
+  KR_CO_TRY(const auto exact, co_await deps_.metadata.tags.get(repository, tag));
   if (!request.takes_reference) co_return exact.row ? std::optional("") : std::nullopt;
   if (exact.row && (!exact.row->provenance.is_imported() || is_commit(tag.str()))) co_return tag.str();
 
@@ -47,7 +47,7 @@ net::Task<std::optional<std::string>> Importer::find_stored(ImportRequest reques
   const Part part = part_of(tag);
   const auto other = part.name.empty() ? tag_of_part({tag, Part::kListing}) : part.revision;
   if (other && hub_for(request.name) != nullptr) {
-    KR_CO_TRY(const auto found, co_await deps_.metadata.get_tag(repository, *other));
+    KR_CO_TRY(const auto found, co_await deps_.metadata.tags.get(repository, *other));
     if (found.row) co_return other->str();
   }
   if (exact.row) co_return tag.str();
@@ -88,10 +88,10 @@ net::Task<Import> Importer::poll(ImportRequest request) {
   if (code == Code::kTooLarge || code == Code::kInvalidArgument) co_return std::unexpected(done.error());
   if (code != Code::kNotFound) co_return std::unexpected(done.error().as(Code::kUnavailable));
   if (request.takes_reference && name.tag.str() == "main") {
-    KR_CO_TRY(const auto latest, co_await deps_.metadata.get_tag(repository, tag_of("latest").value()));
+    KR_CO_TRY(const auto latest, co_await deps_.metadata.tags.get(repository, tag_of("latest").value()));
     if (latest.row) co_return Import{.reference = "latest"};
   }
-  KR_CO_TRY(const auto tags, co_await deps_.metadata.list_tags(repository, "", 1));
+  KR_CO_TRY(const auto tags, co_await deps_.metadata.tags.list(repository, "", 1));
   const bool exists = tags.repository_known || at_hub_.find(repository.str(), system_clock().wall());
   co_return Import{exists ? ImportState::kNoRevision : ImportState::kNoRepository};
 }
@@ -118,7 +118,7 @@ net::Task<> Importer::import_tag(QualifiedTag name) {
     KR_CO_CHECK(digest);
   }
   KR_CO_TRY(const auto found,
-            co_await metadata::find_tag(deps_.metadata, name.repository, name.tag, metadata::Intent::kChange));
+            co_await catalog::find_tag(deps_.catalog, name.repository, name.tag, catalog::Intent::kChange));
   if (!found.row) co_return fail(Code::kNotFound, "tag {} not found", name.str());
   co_return Result<>();
 }

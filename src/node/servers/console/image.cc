@@ -5,7 +5,6 @@
 
 #include "src/net/deadline.h"
 #include "src/node/metadata/aliases.h"
-#include "src/node/metadata/client.h"
 
 namespace kraken::console {
 namespace {
@@ -21,7 +20,7 @@ net::Task<registry::ManifestContent> read_manifest(ImageSources sources, content
   std::optional<DigestName> name;
   if (text.contains(':')) {
     KR_CO_TRY(name, DigestName::parse(text));
-    const auto digest = co_await metadata::content_of(*sources.metadata, *name);
+    const auto digest = co_await metadata::content_of(sources.catalog->metadata(), *name);
     if (!digest && digest.error().code != Code::kNotFound) co_return std::unexpected(digest.error());
     reference = digest.value_or(name->key());
   } else {
@@ -46,7 +45,7 @@ bool is_image_config(const Descriptor& blob) {
 
 net::Task<std::string> read_config(ImageSources sources, content::Permit permit, Descriptor config) {
   KR_CO_TRY(const Digest digest,
-            co_await metadata::content_of(*sources.metadata, config.sha512.value_or(config.digest)));
+            co_await metadata::content_of(sources.catalog->metadata(), config.sha512.value_or(config.digest)));
   co_return co_await sources.store->read(std::move(permit), digest, kConfigBytesMax);
 }
 
@@ -65,7 +64,7 @@ net::Task<void> add_referrers(ImageSources sources, content::Permit permit, Dige
   KR_CO_TRY(const Repository repository, permit.repository());
   bool more = false;
   if (local_only) {
-    KR_CO_TRY(const auto page, co_await sources.metadata->list_referrers(repository, subject.key(), std::nullopt));
+    KR_CO_TRY(const auto page, co_await sources.catalog->stored_referrers(repository, subject.key()));
     for (const auto& [digest, row] : page.referrers) add(digest, row.artifact_type, row.annotations);
     more = page.more;
   } else {

@@ -5,16 +5,13 @@
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 
+#include "src/node/catalog/catalog.h"
 #include "src/registry/oci/registry.h"
-
-namespace kraken::metadata {
-class Client;
-}
 
 namespace kraken::console {
 
 struct ImageSources {
-  metadata::Client* metadata = nullptr;
+  catalog::Catalog* catalog = nullptr;
   const content::Store* store = nullptr;
   registry::Referrers* referrers = nullptr;
 };

@@ -80,7 +80,8 @@ net::Task<void> reply_merged(Exchange& exchange, const admin::StatusDeps& cluste
 
 net::Task<void> get_agents(const Deps& deps, Exchange& exchange) {
   const std::string search = exchange.request().query("search").value_or("");
-  return reply_merged(exchange, deps.status, find_agents(deps.status.agents(), deps.status.self, search), merge_agents);
+  return reply_merged(exchange, deps.status, find_agents(admin::agents_seen(deps.status), deps.status.self, search),
+                      merge_agents);
 }
 
 net::Task<void> get_rates(const Deps& deps, Exchange& exchange) {

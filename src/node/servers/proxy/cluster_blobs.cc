@@ -1,6 +1,6 @@
 #include "src/node/servers/proxy/cluster_blobs.h"
 
-#include "src/node/blobs/forward.h"
+#include "src/node/peers/relay.h"
 #include "src/node/blobs/receiving/uploads.h"
 #include "src/node/blobs/service.h"
 #include "src/node/blobs/upkeep/disk.h"
@@ -33,11 +33,11 @@ net::Task<UploadId> ClusterBlobs::start_sha512(Repository repository, std::strin
 }
 
 net::Task<> ClusterBlobs::start_elsewhere(http::Exchange& exchange) {
-  if (blobs::was_forwarded(exchange.request())) co_return fail(Code::kDiskFull, "the disk of {} is full", self_);
+  if (peers::was_forwarded(exchange.request())) co_return fail(Code::kDiskFull, "the disk of {} is full", self_);
   KR_CO_TRY(const std::string label, co_await blobs_.disk.room_elsewhere());
   const auto address = addresses_(label);
   if (!address) co_return fail(Code::kUnavailable, "{} has just left the ring", label);
-  co_return co_await blobs::forward(exchange, client_, *address);
+  co_return co_await peers::forward(exchange, client_, *address);
 }
 
 bool ClusterBlobs::has_failed() const { return !blobs_.disk.failure().empty(); }
@@ -53,13 +53,13 @@ net::Task<std::uint64_t> ClusterBlobs::status(Repository repository, UploadId id
 }
 
 net::Task<std::uint64_t> ClusterBlobs::append(Repository repository, UploadId id, std::optional<std::uint64_t> offset,
-                                              std::optional<std::uint64_t> length, registry::BodyReader body) {
+                                              std::optional<std::uint64_t> length, http::BodyReader body) {
   KR_CO_CHECK(check(repository, id));
   co_return co_await blobs_.uploads.append(id, offset, length, std::move(body));
 }
 
 net::Task<> ClusterBlobs::append_last(Repository repository, UploadId id, DigestName digest, std::optional<std::uint64_t> offset,
-                                      std::optional<std::uint64_t> length, registry::BodyReader body) {
+                                      std::optional<std::uint64_t> length, http::BodyReader body) {
   KR_CO_CHECK(check(repository, id));
   co_return co_await blobs_.uploads.append_last(id, std::move(digest), offset, length, std::move(body));
 }
@@ -93,9 +93,9 @@ bool ClusterBlobs::is_local(UploadId id) const {
 net::Task<> ClusterBlobs::forward(http::Exchange& exchange, UploadId id) {
   const auto owner = blobs_.uploads.session_owner(id);
   const auto address = owner ? addresses_(*owner) : std::nullopt;
-  if (!address || blobs::was_forwarded(exchange.request()))
+  if (!address || peers::was_forwarded(exchange.request()))
     co_return fail(Code::kNotFound, "upload {} not found on any node", id.str());
-  co_return co_await blobs::forward(exchange, client_, *address);
+  co_return co_await peers::forward(exchange, client_, *address);
 }
 
 }  // namespace kraken::proxy

@@ -32,9 +32,9 @@ class ClusterBlobs final : public registry::BlobWriter {
   bool has_failed() const override;
   net::Task<std::uint64_t> status(Repository repository, UploadId id) override;
   net::Task<std::uint64_t> append(Repository repository, UploadId id, std::optional<std::uint64_t> offset,
-                                  std::optional<std::uint64_t> length, registry::BodyReader body) override;
+                                  std::optional<std::uint64_t> length, http::BodyReader body) override;
   net::Task<> append_last(Repository repository, UploadId id, DigestName digest, std::optional<std::uint64_t> offset,
-                          std::optional<std::uint64_t> length, registry::BodyReader body) override;
+                          std::optional<std::uint64_t> length, http::BodyReader body) override;
   net::Task<> finish(Repository repository, UploadId id, DigestName digest) override;
   net::Task<> cancel(Repository repository, UploadId id) override;
   net::Task<bool> mount(Repository repository, Digest digest, std::optional<Repository> from) override;

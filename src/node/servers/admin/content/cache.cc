@@ -8,12 +8,12 @@ namespace kraken::admin {
 namespace {
 
 struct CacheRoutes {
-  metadata::Client& metadata;
+  catalog::Catalog& catalog;
   const tasks::CacheExpiry& expiry;
 
   net::Task<api::CacheStatus> show() const {
     KR_CO_TRY(const auto period, co_await expiry.period());
-    KR_CO_TRY(const auto pins, co_await tasks::list_pins(metadata));
+    KR_CO_TRY(const auto pins, co_await tasks::list_pins(catalog.metadata()));
     co_return api::CacheStatus{period.transform(in_seconds), {pins.begin(), pins.end()}};
   }
 
@@ -24,21 +24,21 @@ struct CacheRoutes {
 
   net::Task<api::Pinned> pin(api::ByName request) const {
     KR_CO_TRY(const auto image, tasks::ImageName::parse(request.name));
-    KR_CO_CHECK(co_await tasks::pin_image(metadata, image));
+    KR_CO_CHECK(co_await tasks::pin_image(catalog, image));
     co_return api::Pinned{image.str()};
   }
 
   net::Task<api::Pinned> unpin(api::ByName request) const {
     KR_CO_TRY(const auto image, tasks::ImageName::parse(request.name));
-    KR_CO_TRY(const bool was_pinned, co_await tasks::unpin_image(metadata, image));
+    KR_CO_TRY(const bool was_pinned, co_await tasks::unpin_image(catalog.metadata(), image));
     co_return api::Pinned{image.str(), was_pinned};
   }
 };
 
 }  // namespace
 
-void add_cache_routes(http::Router& router, metadata::Client& metadata, const tasks::CacheExpiry& expiry) {
-  const api::Binder serve(router, CacheRoutes{metadata, expiry});
+void add_cache_routes(http::Router& router, catalog::Catalog& catalog, const tasks::CacheExpiry& expiry) {
+  const api::Binder serve(router, CacheRoutes{catalog, expiry});
   serve(api::kCache.status, &CacheRoutes::show);
   serve(api::kCache.drop, &CacheRoutes::drop);
   serve(api::kCache.pin, &CacheRoutes::pin);

@@ -28,13 +28,19 @@ constexpr std::size_t kNeedsAtOnce = 16;
 
 double seconds(Duration time) { return std::chrono::duration<double>(time).count(); }
 
-/// Empty: it goes on.
-std::string why_off(const CollectionDeps& deps) {
+/// Returns what prevents collection, apart from pauses. It is empty if nothing does.
+std::string why_impossible(const CollectionDeps& deps) {
   if (const auto serving = deps.metadata->may_propose(); !serving) return serving.error().detail;
   if (deps.metadata->references_lost())
     return "the cluster was recovered from quorum loss, so blob references may be missing; run `kraken repair images`";
   if (deps.is_disabled) return "gc.disabled is set";
-  return std::string(deps.metadata->pauses().deletion);
+  return "";
+}
+
+/// It is empty while collection goes on.
+std::string why_off(const CollectionDeps& deps) {
+  const std::string why = why_impossible(deps);
+  return why.empty() ? std::string(deps.metadata->pauses().deletion) : why;
 }
 
 net::Task<GcStatus> sums_of(metadata::Client* metadata, ShardId shard) {
@@ -70,7 +76,7 @@ net::Task<GcStatus> status(const CollectionDeps& deps) {
 }
 
 net::Task<BlobReference> needed_by(metadata::Client* metadata, metadata::state::RefName ref) {
-  KR_CO_TRY(const auto names, co_await metadata->get_names(ref.repository, ref.manifest));
+  KR_CO_TRY(const auto names, co_await metadata->manifests.get_names(ref.repository, ref.manifest));
   BlobReference out{ref.repository.str(), ref.manifest.str()};
   for (const TagName& tag : names.tags) out.tags.push_back(tag.str());
   for (const Digest& index : names.indexes) out.indexes.push_back(index.str());
@@ -80,7 +86,7 @@ net::Task<BlobReference> needed_by(metadata::Client* metadata, metadata::state::
 net::Task<BlobExplanation> explain(const CollectionDeps& deps, api::ByDigest request) {
   KR_CO_TRY(DigestName name, DigestName::parse(request.digest));
   KR_CO_TRY(const Digest digest, co_await metadata::content_of(*deps.metadata, std::move(name)));
-  KR_CO_TRY(const auto needs, co_await deps.metadata->get_needs(digest));
+  KR_CO_TRY(const auto needs, co_await deps.metadata->blobs.get_needs(digest));
   if (!needs.row) co_return fail(Code::kNotFound, "blob {} not found\n", digest.str());
   BlobExplanation out{digest.str(), std::string(metadata::state::name(needs.row->state)), needs.row->size};
   for (const auto& holder : needs.row->holders) out.holders.push_back(holder.label);
@@ -164,8 +170,8 @@ net::Task<void> release_blobs(metadata::Client& client, RepositoryPattern patter
                                     [&](jobs::Run&, ShardId shard) { return tasks::await_released(client, shard); });
 }
 
-net::Task<void> delete_untagged(metadata::Client& client, jobs::Run& run, Repository repository) {
-  return tasks::delete_untagged(client, std::move(repository), [&run](const Digest&) {
+net::Task<void> delete_untagged(catalog::Catalog& catalog, jobs::Run& run, Repository repository) {
+  return tasks::delete_untagged(catalog, std::move(repository), [&run](const Digest&) {
     ++run.record.counts["manifests"];
     return run.check();
   });
@@ -174,7 +180,7 @@ net::Task<void> delete_untagged(metadata::Client& client, jobs::Run& run, Reposi
 net::Task<void> free_space(CollectionDeps deps, RepositoryPattern pattern, bool with_untagged, jobs::Run& run) {
   metadata::Client& client = *deps.metadata;
   RepositoryJob untagged;
-  if (with_untagged) untagged = std::bind_front(delete_untagged, std::ref(client));
+  if (with_untagged) untagged = std::bind_front(delete_untagged, std::ref(*deps.catalog));
   KR_CO_CHECK(co_await release_blobs(client, pattern, std::move(untagged), run));
   co_return co_await run.each_shard(client.shards(), [&](jobs::Run&, ShardId shard) {
     return tasks::free_now(client, shard, pattern, std::bind_front(collect_one, deps, Duration()),
@@ -225,7 +231,7 @@ net::Task<void> start_freeing(const CollectionDeps& deps, http::Exchange& exchan
 
 net::Task<void> run_all(const CollectionDeps& deps, http::Exchange& exchange, api::DryRun request) {
   const std::string off = why_off(deps);
-  const bool resumes = off == migrations::kPausedSinceUpgrade;
+  const bool resumes = why_impossible(deps).empty() && deps.metadata->pauses().awaits_gc_run;
   if (!off.empty() && !resumes) co_return fail(Code::kUnsupported, "{}", off);
   if (resumes && !request.dry_run) KR_CO_CHECK(co_await migrations::resume_deletion(*deps.metadata, *deps.settings));
   const jobs::Record record{

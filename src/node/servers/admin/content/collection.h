@@ -4,6 +4,7 @@
 
 #include "http/router.h"
 #include "src/node/blobs/service.h"
+#include "src/node/catalog/catalog.h"
 #include "src/node/metadata/client.h"
 #include "src/node/metadata/settings_follower.h"
 #include "src/node/work/routes.h"
@@ -12,6 +13,7 @@ namespace kraken::admin {
 
 struct CollectionDeps {
   metadata::Client* metadata = nullptr;
+  catalog::Catalog* catalog = nullptr;
   blobs::Service* blobs = nullptr;
   jobs::Runner* runner = nullptr;
   const metadata::SettingsFollower* settings = nullptr;

@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "src/node/access/rules.h"
+#include "src/registry/auth/rules.h"
 
 namespace kraken::access {
 namespace {

@@ -1,4 +1,4 @@
-#include "src/node/access/htpasswd.h"
+#include "src/registry/auth/htpasswd.h"
 
 #include <gmock/gmock.h>
 

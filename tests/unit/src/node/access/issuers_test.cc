@@ -10,7 +10,7 @@
 #include "src/core/digest.h"
 #include "src/net/loop.h"
 #include "src/net/signature.h"
-#include "src/node/access/rules.h"
+#include "src/registry/auth/rules.h"
 #include "tests/unit/src/net/authority.h"
 #include "tests/unit/temporary_folder.h"
 

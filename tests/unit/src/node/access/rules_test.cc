@@ -1,8 +1,8 @@
-#include "src/node/access/rules.h"
+#include "src/registry/auth/rules.h"
 
 #include <gmock/gmock.h>
 
-#include "src/node/access/explain.h"
+#include "src/registry/auth/explain.h"
 
 namespace kraken::access {
 namespace {

@@ -13,15 +13,15 @@ struct ResumeCase {
   const char* name = "";
   bool is_deleted_here = false;
   std::optional<Digest> there = {};
-  std::optional<blobs::BackendVersion> version = {};
+  std::optional<catalog::BackendVersion> version = {};
   bool backend_deletes = true;
   std::optional<Newer> expected = {};
 };
 
 TEST(NewerValue, FollowsFromTheBackendsVersion) {
   const Digest ours = Digest::of("ours"), theirs = Digest::of("theirs");
-  const auto set = [](std::uint64_t number, const Digest& to) { return blobs::BackendVersion{number, to, false}; };
-  const auto deleted = [](std::uint64_t number, const Digest& of) { return blobs::BackendVersion{number, of, true}; };
+  const auto set = [](std::uint64_t number, const Digest& to) { return catalog::BackendVersion{number, to, false}; };
+  const auto deleted = [](std::uint64_t number, const Digest& of) { return catalog::BackendVersion{number, of, true}; };
   const ResumeCase cases[]{
       {.name = "moved after the backup",
        .there = theirs,

@@ -162,7 +162,7 @@ class Cluster {
     thirds_[std::minmax(nodes_[one]->label, nodes_[other]->label)] = nodes_[third]->label;
   }
 
-  static BodyReader body(std::string content) {
+  static http::BodyReader body(std::string content) {
     auto left = std::make_shared<std::string>(std::move(content));
     auto at = std::make_shared<std::size_t>(0);
     return [left, at](std::span<char> into) -> net::Task<std::size_t> { return read(left, at, into); };
@@ -196,7 +196,7 @@ class Cluster {
     }
     std::abort();
   }
-  metadata::BlobFound record(const Digest& digest) { return run(client_.get_blob(digest, true)).value(); }
+  metadata::BlobFound record(const Digest& digest) { return run(client_.blobs.get(digest, true)).value(); }
   bool holds(std::size_t index, const Digest& digest) const { return nodes_[index]->store->has(digest); }
   void flip(std::size_t index, const Digest& digest, std::uint64_t offset) {
     const auto fd = file::open(nodes_[index]->store->path_of(digest), O_RDWR);
@@ -230,9 +230,9 @@ class Cluster {
   bool outlast_hold(const Digest& digest) {
     port_.advance(std::chrono::hours(25));
     const metadata::state::ListTasks query{.runnable = false, .kind = metadata::state::TaskKind::kCollect, .after = {}};
-    const auto page = run(client_.list_tasks(port_.shards().of(digest), query, metadata::Read::kLinearizable)).value();
+    const auto page = run(client_.tasks.list(port_.shards().of(digest), query, metadata::Read::kLinearizable)).value();
     for (const metadata::state::Task& task : page.tasks)
-      if (task.row.digest == digest) return run(client_.collect(task)).has_value();
+      if (task.row.digest == digest) return run(client_.blobs.collect(task)).has_value();
     return false;
   }
   metadata::Client& metadata() { return client_; }

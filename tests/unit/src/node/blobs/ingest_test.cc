@@ -25,7 +25,7 @@ std::string content_of(std::size_t bytes) {
 
 class Ingesting : public testing::Test {
  protected:
-  Result<std::uint64_t> append(BodyReader body, std::optional<std::uint64_t> length = std::nullopt) {
+  Result<std::uint64_t> append(http::BodyReader body, std::optional<std::uint64_t> length = std::nullopt) {
     Ingest to{
         .pool = pool_, .large_buffers = large_, .upload = upload_, .lease = {}, .grown = [this](std::uint64_t bytes) {
           grown_ = bytes;
@@ -35,8 +35,8 @@ class Ingesting : public testing::Test {
   }
 
   /// Gives `content`. Before every `stop`-th byte it awaits `then`, whose error breaks it.
-  static BodyReader stopping(const std::string& content, std::size_t stop,
-                             const std::function<net::Task<void>(std::size_t sent)>& then) {
+  static http::BodyReader stopping(const std::string& content, std::size_t stop,
+                                   const std::function<net::Task<void>(std::size_t sent)>& then) {
     return [&content, stop, then, sent = std::make_shared<std::size_t>(0)](std::span<char> into) {
       return read(&content, stop, then, sent, into);
     };
@@ -117,7 +117,7 @@ TEST_F(Ingesting, OfABodyThatBreaksEveryWholeSpanStays) {
 
 TEST_F(Ingesting, BodiesOfOddLengthsFollowEachOtherAndNothingIsReadBeyondOne) {
   const std::string content = content_of(4 * kLarge);
-  const BodyReader all = test::Cluster::body(content);
+  const http::BodyReader all = test::Cluster::body(content);
   for (const std::size_t length : {std::size_t{1}, kLarge + 1, kSpan - 2, std::size_t{0}, kLarge + kSpan}) {
     EXPECT_EQ(append(all, length).value(), length);
   }

@@ -111,7 +111,7 @@ TEST_F(Leave, ARefusedOrUnknownLeaveKeepsTheFile) {
 
 TEST_F(Leave, IsDoneForAnotherNodeOverTheWire) {
   enter(others_[0]);
-  const auto left = cluster_.run(cluster_.service(owners_[0]).peers.let_go(cluster_.node(others_[0]).label, digest_, 0));
+  const auto left = cluster_.run(cluster_.service(owners_[0]).peers.command(cluster_.node(others_[0]).label, api::kBetweenNodes.let_go({digest_, 0})));
   EXPECT_TRUE(left) << left.error().to_string();
   EXPECT_FALSE(cluster_.holds(others_[0], digest_));
 }
@@ -135,7 +135,7 @@ TEST_F(Leave, ScrubUnlinksAFileWithoutARecord) {
 TEST_F(Leave, ScrubKeepsTheFileOfAPushThatGoesOn) {
   const std::string other = pattern(5000, 4);
   const Digest arriving = Digest::of(other);
-  ASSERT_TRUE(cluster_.run(cluster_.metadata().arrive(arriving, cluster_.metadata().new_mark())));
+  ASSERT_TRUE(cluster_.run(cluster_.metadata().blobs.arrive(arriving, cluster_.metadata().new_mark())));
   const auto path = cluster_.node(0).store->path_of(arriving);
   std::filesystem::create_directories(path.parent_path());
   std::ofstream(path, std::ios::binary) << other;
@@ -167,7 +167,7 @@ TEST_F(Leave, ScrubKeepsAnUnnamedFileWhileAnOwnerLacksTheBlob) {
 }
 
 TEST_F(Leave, ScrubEntersAnOwnersUnnamedFile) {
-  ASSERT_TRUE(cluster_.run(cluster_.metadata().lost(digest_, cluster_.node(owners_[1]).store->id(), 0)));
+  ASSERT_TRUE(cluster_.run(cluster_.metadata().blobs.lost(digest_, cluster_.node(owners_[1]).store->id(), 0)));
   ASSERT_FALSE(named(owners_[1]));
   EXPECT_EQ(scrub(owners_[1]), Scrubbed::kEntered);
   EXPECT_TRUE(named(owners_[1]));
@@ -189,7 +189,7 @@ TEST_F(Leave, ScrubSetsAFileOfTheWrongSizeAside) {
 }
 
 TEST_F(Leave, ScrubMarksTheLastHolderAndNamesItStill) {
-  ASSERT_TRUE(cluster_.run(cluster_.metadata().lost(digest_, cluster_.node(owners_[1]).store->id(), 0)));
+  ASSERT_TRUE(cluster_.run(cluster_.metadata().blobs.lost(digest_, cluster_.node(owners_[1]).store->id(), 0)));
   remove(owners_[1]);
   remove(owners_[0]);
   EXPECT_EQ(scrub(owners_[0]), Scrubbed::kSuspect);
@@ -198,8 +198,8 @@ TEST_F(Leave, ScrubMarksTheLastHolderAndNamesItStill) {
 }
 
 TEST_F(Leave, ScrubEntersTheOnlyCopyThereIs) {
-  ASSERT_TRUE(cluster_.run(cluster_.metadata().lost(digest_, cluster_.node(owners_[1]).store->id(), 0)));
-  ASSERT_TRUE(cluster_.run(cluster_.metadata().suspect(digest_, cluster_.node(owners_[0]).store->id())));
+  ASSERT_TRUE(cluster_.run(cluster_.metadata().blobs.lost(digest_, cluster_.node(owners_[1]).store->id(), 0)));
+  ASSERT_TRUE(cluster_.run(cluster_.metadata().blobs.suspect(digest_, cluster_.node(owners_[0]).store->id())));
   remove(owners_[0]);
   remove(owners_[1]);
   place(others_[0], content_);

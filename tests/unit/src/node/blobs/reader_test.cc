@@ -34,7 +34,7 @@ TEST(NodeStore, APermitCoversTheBlobsOfItsScope) {
     const std::string blob = pattern(1000);
     const Digest digest = Digest::of(blob);
     for (const char* name : {"member", "deleter"}) ASSERT_TRUE(cluster.push(0, blob, false, repository(name)));
-    ASSERT_TRUE(cluster.run(cluster.metadata().delete_blob_in(repository("deleter"), digest)));
+    ASSERT_TRUE(cluster.run(cluster.metadata().blobs.remove_in(repository("deleter"), digest)));
     const content::Store& store = *cluster.node(0).content;
     Reader& reader = cluster.service(0).reader;
 

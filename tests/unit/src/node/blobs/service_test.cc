@@ -109,7 +109,7 @@ TEST(Push, WithTwoOfThreeOwnersLeavesACopyTask) {
   ASSERT_TRUE(cluster.push(0, content));
   EXPECT_EQ(cluster.record(digest).row->holders.size(), 2U);
   const kv::ShardId shard = cluster.port().shards().of(digest);
-  const auto tasks = cluster.run(cluster.metadata().list_tasks(shard, {}));
+  const auto tasks = cluster.run(cluster.metadata().tasks.list(shard, {}));
   ASSERT_TRUE(tasks);
   ASSERT_EQ(tasks->tasks.size(), 1U);
   EXPECT_EQ(tasks->tasks[0].row.kind, metadata::state::TaskKind::kCopy);
@@ -348,10 +348,10 @@ TEST(Upload, AChunkOutOfOrderIsRefusedAndOneSentAgainMaySkip) {
 }
 
 /// Gives `content` and then breaks, as a client that goes away does.
-BodyReader broken_body(std::string content) {
+http::BodyReader broken_body(std::string content) {
   const auto whole = Cluster::body(std::move(content));
   return [whole](std::span<char> into) -> net::Task<std::size_t> {
-    static constexpr auto kRead = [](BodyReader from, std::span<char> to) -> net::Task<std::size_t> {
+    static constexpr auto kRead = [](http::BodyReader from, std::span<char> to) -> net::Task<std::size_t> {
       KR_CO_TRY(const std::size_t got, co_await from(to));
       if (got == 0) co_return fail(Code::kClosed, "the client went away");
       co_return got;
@@ -478,7 +478,7 @@ TEST(Upload, ARequestWaitsForTheOneBeforeWhoseClientIsGoing) {
     KR_CO_CHECK(co_await end->wait(0, std::chrono::seconds(20)));
     co_return fail(Code::kClosed, "the client went away");
   };
-  static constexpr auto kAppend = [](Service* to, UploadId upload, BodyReader body) -> net::Task<void> {
+  static constexpr auto kAppend = [](Service* to, UploadId upload, http::BodyReader body) -> net::Task<void> {
     const auto appended = co_await to->uploads.append(upload, std::nullopt, std::nullopt, std::move(body));
     EXPECT_FALSE(appended);
     co_return Result<>();
@@ -598,7 +598,7 @@ TEST(Upload, OfALargeBlobNeedsNoMoreMemory) {
   Cluster cluster(2, 2);
   const auto push = [&](std::size_t megabytes) {
     const auto left = std::make_shared<std::uint64_t>(static_cast<std::uint64_t>(megabytes) << 20);
-    const BodyReader zeros = [left](std::span<char> into) -> net::Task<std::size_t> {
+    const http::BodyReader zeros = [left](std::span<char> into) -> net::Task<std::size_t> {
       static constexpr auto kRead = [](std::shared_ptr<std::uint64_t> rest, std::span<char> to) -> net::Task<std::size_t> {
         const std::size_t count = std::min<std::uint64_t>(to.size(), *rest);
         std::fill_n(to.data(), count, '\0');

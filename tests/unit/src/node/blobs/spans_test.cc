@@ -12,7 +12,7 @@ namespace {
 Result<std::string> blob_in(std::string body) {
   net::Loops loops(1);
   std::string blob(2 * Midstates::kSpanBytes + 1, '\0');
-  BodyReader reader = without_midstates(test::Cluster::body(std::move(body)), std::make_shared<Midstates>());
+  http::BodyReader reader = without_midstates(test::Cluster::body(std::move(body)), std::make_shared<Midstates>());
   KR_TRY(const std::size_t got, net::block_on(loops.at(0).executor(), fill(blob, std::move(reader))));
   blob.resize(got);
   return blob;

@@ -27,7 +27,7 @@ class AvailableTest : public testing::Test {
     Available now(client);
     Result<TagFound> found;
     boost::asio::co_spawn(loop_,
-                          now.client().get_tag(Repository::parse("library/app").value(), TagName::parse("v1").value()),
+                          now.client().tags.get(Repository::parse("library/app").value(), TagName::parse("v1").value()),
                           [&found](std::exception_ptr exception, Result<TagFound> result) {
                             ASSERT_FALSE(exception);
                             found = std::move(result);

@@ -2,7 +2,7 @@
 
 #include "src/node/migrations/complete_index.h"
 
-#include "tests/unit/src/node/metadata/manifests.h"
+#include "tests/unit/src/node/catalog/manifests.h"
 
 namespace kraken::metadata::test {
 namespace {
@@ -13,10 +13,10 @@ class OldIndex : public Manifests {
   OldIndex() { is_unwatched_ = true; }
 
   std::vector<Digest> complete(const Digest& index) {
-    return run(migrations::complete_index(client_, reader_, {repository(), index})).value();
+    return run(migrations::complete_index(*catalog_, {repository(), index})).value();
   }
   bool is_needed(const std::string& content) {
-    return !run(client_.get_needs(Digest::of(content))).value().refs.empty();
+    return !run(client_.blobs.get_needs(Digest::of(content))).value().refs.empty();
   }
 };
 
@@ -49,7 +49,7 @@ TEST_F(OldIndex, WhatCannotBeReadNowIsReadLater) {
   const Digest image = push_image_blobs("x");
   const Digest outer = push_bare(index({image}));
   const std::string text = contents_.extract(image).mapped();
-  EXPECT_EQ(run(migrations::complete_index(client_, reader_, {repository(), outer})).error().code, Code::kUnavailable);
+  EXPECT_EQ(run(migrations::complete_index(*catalog_, {repository(), outer})).error().code, Code::kUnavailable);
   contents_[image] = text;
   EXPECT_TRUE(complete(outer).empty());
   EXPECT_TRUE(is_needed("layer x"));

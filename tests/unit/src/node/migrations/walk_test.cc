@@ -9,6 +9,7 @@
 #include <map>
 
 #include "src/core/manifest.h"
+#include "src/node/catalog/catalog.h"
 #include "src/node/metadata/client_ask.h"
 #include "tests/unit/src/node/metadata/fake_port.h"
 
@@ -44,7 +45,7 @@ class UpgradeWalkTest : public ::testing::Test {
     commit.holders = {{StoreId(StoreId::Raw{1}), "origin0", false}};
     commit.metainfo = {.digest = digest, .length = 1, .piece_length = 4, .piece_sums = {7}};
     commit.owners = 1;
-    EXPECT_TRUE(run(client_.commit(std::move(commit))));
+    EXPECT_TRUE(run(client_.blobs.commit(std::move(commit))));
     contents_[digest] = content;
     return digest;
   }
@@ -74,11 +75,11 @@ class UpgradeWalkTest : public ::testing::Test {
     pace.page = 2;
     pace.rest = {};
     for (std::uint32_t i = 0; i < client_.shards().count(); ++i)
-      walk_errors_ += run(walk_shard(client_, reader_, client_.shards().at(i), pace)).has_value() ? 0 : 1;
+      walk_errors_ += run(walk_shard(catalog_, client_.shards().at(i), pace)).has_value() ? 0 : 1;
   }
   /// A task will look at it.
   bool is_garbage(const std::string& content) {
-    const auto needs = run(client_.get_needs(Digest::of(content))).value();
+    const auto needs = run(client_.blobs.get_needs(Digest::of(content))).value();
     return needs.refs.empty() && needs.collection && needs.collection->task;
   }
   WalkStage stage(ShardId shard) {
@@ -93,7 +94,7 @@ class UpgradeWalkTest : public ::testing::Test {
   metadata::Client client_{port_, port_.shards(), port_.blocks};
   std::map<Digest, std::string> contents_;
   int walk_errors_ = 0;
-  metadata::ManifestReader reader_ = [this](Repository, Digest digest) { return read(digest); };
+  catalog::Catalog catalog_{client_, {[this](const Repository&, Digest digest) { return read(digest); }}};
   net::Task<std::string> read(Digest digest) {
     if (!contents_.contains(digest)) co_return fail(Code::kUnavailable, "no holder of {} answers", digest.str());
     co_return contents_.at(digest);
@@ -109,7 +110,7 @@ TEST_F(UpgradeWalkTest, FindsWhatNothingNamesAndKeepsWhatAnIndexReaches) {
   walk_all();
   for (int i = 0; i < 9; ++i) {
     EXPECT_TRUE(is_garbage(fmt::format("garbage {}", i))) << i;
-    EXPECT_FALSE(run(client_.get_needs(Digest::of(fmt::format("config of {}", i)))).value().refs.empty()) << i;
+    EXPECT_FALSE(run(client_.blobs.get_needs(Digest::of(fmt::format("config of {}", i)))).value().refs.empty()) << i;
   }
   for (std::uint32_t i = 0; i < 4; ++i) EXPECT_EQ(stage(client_.shards().at(i)), WalkStage::kDone);
 }

@@ -1,10 +1,10 @@
 #include "src/node/teams/quotas.h"
 
+#include "src/node/catalog/undelete.h"
 #include "src/node/metadata/client_ask.h"
-#include "src/node/metadata/undelete.h"
 #include "src/node/teams/stored.h"
 #include "src/node/upkeep/untagged.h"
-#include "tests/unit/src/node/metadata/manifests.h"
+#include "tests/unit/src/node/catalog/manifests.h"
 
 namespace kraken::teams {
 namespace {
@@ -15,7 +15,7 @@ namespace state = metadata::state;
 /// Every blob counts as one byte, so an image adds three and an index one.
 class QuotasTest : public metadata::test::Manifests {
  protected:
-  QuotasTest() { client_.set_quotas(&quotas_); }
+  QuotasTest() { catalog_ = make_catalog(&quotas_); }
   void limit(std::uint64_t bytes) { quotas_.set({{"team/**", bytes}}); }
   bool push_image(const std::string& seed, std::vector<TagName> tags = {}) {
     push_image_blobs(seed);
@@ -54,9 +54,9 @@ TEST_F(QuotasTest, AWriteThatAddsNothingSucceeds) {
 TEST_F(QuotasTest, AnUndeleteIsCharged) {
   limit(3);
   ASSERT_TRUE(push_image("a", {tag("v1")}));
-  ASSERT_TRUE(run(client_.delete_manifest(repository(), Digest::of(image("a")))));
+  ASSERT_TRUE(run(catalog_->delete_manifest(repository(), Digest::of(image("a")))));
   ASSERT_TRUE(push_image("b", {tag("v2")}));
-  EXPECT_EQ(run(metadata::undelete(client_, reader_, repository(), tag("v1"))).error().code, Code::kDenied);
+  EXPECT_EQ(run(catalog::undelete(*catalog_, repository(), tag("v1"))).error().code, Code::kDenied);
 }
 
 TEST_F(QuotasTest, AMultiPlatformPushThatCrossesTheQuotaCompletes) {
@@ -70,10 +70,10 @@ TEST_F(QuotasTest, ThePlatformsOfARefusedIndexLetNoOtherPushPass) {
   limit(5);
   ASSERT_TRUE(push_image("a") && push_image("b"));
   const std::string body = index({Digest::of(image("a")), Digest::of(image("b"))});
-  auto refused = metadata::push_of(repository(), push_blob(body), body.size(), Manifest::parse(body, "").value());
+  auto refused = catalog::push_of(repository(), push_blob(body), body.size(), Manifest::parse(body, "").value());
   refused.tags = {tag()};
   refused.expect = metadata::Expectation::at(12345);
-  ASSERT_EQ(run(push_manifest(client_, refused, reader_)).value().what, metadata::ManifestPushed::What::kConflict);
+  ASSERT_EQ(run(catalog_->put(refused)).value().what, catalog::Written::What::kConflict);
   EXPECT_FALSE(push_image("c"));
 }
 
@@ -96,19 +96,19 @@ TEST_F(QuotasTest, DeletingAnIndexReleasesWhatNothingElseNeeds) {
   ASSERT_TRUE(push_image("tagged", {tag("amd64")}));
   push_index({"shared"}, tag("other"));
   const Digest index = push_index({"own", "second", "tagged", "shared"}, tag());
-  ASSERT_TRUE(run(client_.delete_manifest(repository(), index)));
+  ASSERT_TRUE(run(catalog_->delete_manifest(repository(), index)));
   EXPECT_FALSE(has(Digest::of(image("own"))));
   EXPECT_TRUE(has(Digest::of(image("tagged"))) && has(Digest::of(image("shared"))));
   EXPECT_EQ(stored(), 7U);
 
-  EXPECT_TRUE(run(client_.delete_manifest(repository(), Digest::of(image("own")))));
-  EXPECT_EQ(run(client_.delete_manifest(repository(), Digest::of(image("own")))).error().code, Code::kNotFound);
-  ASSERT_TRUE(run(metadata::undelete(client_, reader_, repository(), tag())));
+  EXPECT_TRUE(run(catalog_->delete_manifest(repository(), Digest::of(image("own")))));
+  EXPECT_EQ(run(catalog_->delete_manifest(repository(), Digest::of(image("own")))).error().code, Code::kNotFound);
+  ASSERT_TRUE(run(catalog::undelete(*catalog_, repository(), tag())));
   EXPECT_TRUE(has(Digest::of(image("own"))) && has(Digest::of(image("second"))));
 }
 
 TEST_F(QuotasTest, WithoutAQuotaPlatformsOutliveTheirIndex) {
-  ASSERT_TRUE(run(client_.delete_manifest(repository(), push_index({"a"}, tag()))));
+  ASSERT_TRUE(run(catalog_->delete_manifest(repository(), push_index({"a"}, tag()))));
   EXPECT_TRUE(has(Digest::of(image("a"))));
 }
 
@@ -117,7 +117,7 @@ TEST_F(QuotasTest, UntaggedBytesAreWhatDeletingThemFrees) {
   push_index({"new", "kept"}, tag());
   const std::uint64_t before = stored();
   EXPECT_EQ(run(tasks::untagged_bytes(client_, repository(), MonotonicTime::max())).value(), 4U);
-  ASSERT_TRUE(run(tasks::delete_untagged(client_, repository(), [](const Digest&) { return Result<>(); })));
+  ASSERT_TRUE(run(tasks::delete_untagged(*catalog_, repository(), [](const Digest&) { return Result<>(); })));
   EXPECT_EQ(stored(), before - 4);
 }
 
@@ -140,12 +140,12 @@ TEST_F(QuotasTest, ASignatureGoesWithItsUntaggedImage) {
 TEST_F(QuotasTest, OneRepositoryPaysForAnUnreferencedBlob) {
   using Bytes = std::map<std::string, std::uint64_t>;
   const Digest blob = push_blob("layer");
-  ASSERT_TRUE(run(client_.arrive(blob, client_.new_mark(), repository(), false, true)));
+  ASSERT_TRUE(run(client_.blobs.arrive(blob, client_.new_mark(), repository(), false, true)));
   EXPECT_EQ(garbage(), (Bytes{{"team/a", 1}}));
   const state::RefName ref{repository("other/b"), Digest::of("manifest"), client_.new_push({})};
   ASSERT_TRUE(run(client_.propose(state::AddRef{blob, ref})));
   EXPECT_EQ(garbage(), Bytes());
-  ASSERT_TRUE(run(client_.unref(blob, ref)));
+  ASSERT_TRUE(run(client_.blobs.unref(blob, ref)));
   EXPECT_EQ(garbage(), (Bytes{{"other/b", 1}}));
   ASSERT_TRUE(run(client_.propose(state::Disown{blob, ref.repository})));
   EXPECT_EQ(garbage(), (Bytes{{"team/a", 1}}));

@@ -28,7 +28,7 @@ class Holders : public ::testing::Test {
   }
   void record(std::vector<std::string> labels) {
     const auto mark = metadata_.new_mark();
-    const auto row = run(metadata_.arrive(digest_, mark));
+    const auto row = run(metadata_.blobs.arrive(digest_, mark));
     metadata::state::Commit commit;
     commit.digest = digest_;
     commit.push = mark;
@@ -37,7 +37,7 @@ class Holders : public ::testing::Test {
     for (auto& label : labels) commit.holders.push_back({StoreId(StoreId::Raw{store++}), label, false});
     commit.metainfo = make_metainfo("blob", 4u << 20);
     commit.owners = 3;
-    ASSERT_TRUE(run(metadata_.commit(std::move(commit))));
+    ASSERT_TRUE(run(metadata_.blobs.commit(std::move(commit))));
   }
   std::vector<std::string> ips() {
     std::vector<std::string> found;

@@ -28,7 +28,7 @@ class ExecutorTest : public ::testing::Test {
 
   /// Without the one that each push leaves, to look a day later whether anything needs the blob.
   std::size_t tasks(const Digest& digest) {
-    const auto all = cluster_.run(cluster_.metadata().list_tasks(shard(digest), {.runnable = false, .kind = {}, .after = {}})).value().tasks;
+    const auto all = cluster_.run(cluster_.metadata().tasks.list(shard(digest), {.runnable = false, .kind = {}, .after = {}})).value().tasks;
     return static_cast<std::size_t>(std::ranges::count_if(all, [](const auto& task) { return task.row.kind != metadata::state::TaskKind::kCollect; }));
   }
   ShardId shard(const Digest& digest) { return cluster_.port().shards().of(digest); }
@@ -83,7 +83,7 @@ TEST_F(ExecutorTest, WhoeverEndsMakesRoomForTheNextAtOnceThoughItRunsAgainLater)
   task.kind = metadata::state::TaskKind::kWriteBackBlob;
   task.digest = Digest::of("some blob");
   for (int i = 0; i < 5; ++i) {
-    const auto added = cluster_.run(cluster_.metadata().add_task(shard(task.digest), task));
+    const auto added = cluster_.run(cluster_.metadata().tasks.add(shard(task.digest), task));
     ASSERT_TRUE(added) << added.error().to_string();
   }
   workers.start();
@@ -100,7 +100,7 @@ TEST_F(ExecutorTest, WhoeverEndsMakesRoomForTasksOfOtherShardsToo) {
   Executor executor(options, cluster_.metadata(), cluster_.service(0), leadership, workers, cluster_.loops().at(0));
   std::atomic<int> ended = 0;
   const auto run = [&](Due due) -> net::Task<std::optional<Duration>> {
-    KR_CO_CHECK(co_await cluster_.metadata().finish_task(due.shard, due.task.key, due.task.row.revision));
+    KR_CO_CHECK(co_await cluster_.metadata().tasks.finish(due.shard, due.task.key, due.task.row.revision));
     ++ended;
     co_return std::nullopt;
   };
@@ -112,7 +112,7 @@ TEST_F(ExecutorTest, WhoeverEndsMakesRoomForTasksOfOtherShardsToo) {
   for (int i = 0; i < kTasks; ++i) {
     task.digest = Digest::of(std::to_string(i));
     shards.insert(shard(task.digest));
-    const auto added = cluster_.run(cluster_.metadata().add_task(shard(task.digest), task));
+    const auto added = cluster_.run(cluster_.metadata().tasks.add(shard(task.digest), task));
     ASSERT_TRUE(added) << added.error().to_string();
   }
   ASSERT_GT(shards.size(), 1U);
@@ -141,9 +141,9 @@ TEST_F(ExecutorTest, ABacklogEndsThoughSomeOfItsEntriesFailAndHoldsUpNoOtherTask
   task.repository = Repository::parse("library/app").value();
   task.tag = TagName::parse("v1").value();
   const ShardId led = cluster_.port().shards().of(task.repository);
-  for (int i = 0; i < 600; ++i) ASSERT_TRUE(cluster_.run(cluster_.metadata().add_task(led, task)));
+  for (int i = 0; i < 600; ++i) ASSERT_TRUE(cluster_.run(cluster_.metadata().tasks.add(led, task)));
   task.kind = metadata::state::TaskKind::kForgetVersion;
-  ASSERT_TRUE(cluster_.run(cluster_.metadata().add_task(led, task)));
+  ASSERT_TRUE(cluster_.run(cluster_.metadata().tasks.add(led, task)));
   std::atomic<bool> has_run = false;
   std::atomic<int> entries = 0;
   cluster_.port().before([&](ShardId, const std::string&) -> Result<> {
@@ -160,7 +160,7 @@ TEST_F(ExecutorTest, ABacklogEndsThoughSomeOfItsEntriesFailAndHoldsUpNoOtherTask
   });
   workers.start();
   leadership.set(led, true);
-  EXPECT_TRUE(Cluster::eventually([&] { return cluster_.run(cluster_.metadata().list_tasks(led, {})).value().tasks.size() == 1; }));
+  EXPECT_TRUE(Cluster::eventually([&] { return cluster_.run(cluster_.metadata().tasks.list(led, {})).value().tasks.size() == 1; }));
   workers.stop();
 }
 
@@ -214,7 +214,7 @@ TEST_F(ExecutorTest, TimeIsMovedForATaskWhoseShardNobodyWritesTo) {
   metadata::state::TaskRow task;
   task.digest = digest;
   // Later than several looks, each of which finds the time where it was.
-  ASSERT_TRUE(cluster_.run(cluster_.metadata().add_task(shard(digest), task, std::chrono::milliseconds(400))));
+  ASSERT_TRUE(cluster_.run(cluster_.metadata().tasks.add(shard(digest), task, std::chrono::milliseconds(400))));
   leadership_.set(shard(digest), true);
   EXPECT_TRUE(Cluster::eventually([&] { return ticks > 0; }));
 }
@@ -224,7 +224,7 @@ TEST_F(ExecutorTest, ADeletedBlobGoesWithItsFilesWhenNobodyCanStillCountOnIt) {
   const Digest digest = Digest::of(content);
   const Repository repository = Repository::parse("library/app").value();
   ASSERT_TRUE(cluster_.push(0, content));
-  ASSERT_TRUE(cluster_.run(cluster_.metadata().delete_blob_in(repository, digest)));
+  ASSERT_TRUE(cluster_.run(cluster_.metadata().blobs.remove_in(repository, digest)));
   EXPECT_EQ(cluster_.run(cluster_.node(1).content->stat(content::Permit::for_preheat(repository), digest)).error().code, Code::kNotFound);
   EXPECT_TRUE(cluster_.run(cluster_.service(1).stored.record(digest, std::nullopt)));
   leadership_.set(shard(digest), true);

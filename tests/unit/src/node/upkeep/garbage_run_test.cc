@@ -34,13 +34,13 @@ class GarbageRun : public ::testing::Test {
     metadata::state::Commit commit;
     commit.digest = digest;
     commit.push = mark;
-    commit.generation = run(client_.arrive(digest, mark, Repository::parse("team/a").value())).value().generation;
+    commit.generation = run(client_.blobs.arrive(digest, mark, Repository::parse("team/a").value())).value().generation;
     commit.holders = {{StoreId(StoreId::Raw{1}), "origin0", false}};
     commit.metainfo = {.digest = digest, .length = 3, .piece_length = 4, .piece_sums = {7}};
     commit.owners = 1;
-    ASSERT_TRUE(run(client_.commit(std::move(commit))));
+    ASSERT_TRUE(run(client_.blobs.commit(std::move(commit))));
   }
-  bool has(const std::string& content) { return run(client_.get_blob(Digest::of(content))).value().row.has_value(); }
+  bool has(const std::string& content) { return run(client_.blobs.get(Digest::of(content))).value().row.has_value(); }
 
   /// What is due in all shards; with `collects`, what of it was done.
   std::vector<DueGarbage> due(bool collects) {
@@ -59,7 +59,7 @@ class GarbageRun : public ::testing::Test {
     co_return Result<>{};
   }
   net::Task<void> collect(metadata::state::Task task) {
-    KR_CO_CHECK(co_await client_.collect(std::move(task)));
+    KR_CO_CHECK(co_await client_.blobs.collect(std::move(task)));
     co_return Result<>{};
   }
 
@@ -107,8 +107,8 @@ TEST_F(GarbageRun, ATaskThatWasPutOffHoldsUpNothingWhoseGraceIsOver) {
   for (std::uint32_t i = 0; i < 4; ++i) {
     const metadata::ShardId shard = client_.shards().at(i);
     const metadata::state::ListTasks all{.runnable = false, .kind = {}, .after = {}};
-    for (const auto& task : run(client_.list_tasks(shard, all)).value().tasks)
-      ASSERT_TRUE(run(client_.postpone_task(shard, task.key, task.row.revision, 100h, "")));
+    for (const auto& task : run(client_.tasks.list(shard, all)).value().tasks)
+      ASSERT_TRUE(run(client_.tasks.postpone(shard, task.key, task.row.revision, 100h, "")));
   }
   port_.advance(metadata::state::kGrace);
   EXPECT_EQ(due(true).size(), 1U);

@@ -3,8 +3,9 @@
 #include <gtest/gtest.h>
 
 #include "src/node/access/agent_names.h"
+#include "src/node/catalog/catalog.h"
+#include "src/node/catalog/manifest_push.h"
 #include "src/node/metadata/aliases.h"
-#include "src/node/metadata/manifest_push.h"
 #include "src/node/metadata/ref_sweeper.h"
 #include "src/node/metadata/settings.h"
 #include "src/node/metadata/tag_history.h"
@@ -38,16 +39,16 @@ class Growth : public ::testing::Test {
     state::Commit commit;
     commit.digest = Digest::of(content);
     commit.push = client_.new_mark();
-    commit.generation = must(client_.arrive(commit.digest, commit.push, repository)).generation;
+    commit.generation = must(client_.blobs.arrive(commit.digest, commit.push, repository)).generation;
     commit.holders = {{StoreId(), "origin0"}};
     commit.metainfo = make_metainfo(content, 1 << 20);
-    must(client_.commit(commit));
+    must(client_.blobs.commit(commit));
     return commit.digest;
   }
 
   /// Of 4 shared and 2 * 10 own bytes.
-  metadata::ManifestPush upload_image(const std::string& name, const std::string& tag) {
-    metadata::ManifestPush push;
+  catalog::ManifestPush upload_image(const std::string& name, const std::string& tag) {
+    catalog::ManifestPush push;
     push.repository = Repository::parse(name).value();
     push.references = {upload(push.repository, "base"), upload(push.repository, fmt::format("{:10}", ++serial_))};
     push.manifest = upload(push.repository, fmt::format("{:10}", ++serial_));
@@ -58,19 +59,19 @@ class Growth : public ::testing::Test {
 
   /// Repositories under hub/ are cached.
   Image add(const std::string& name, const std::string& tag) {
-    metadata::ManifestPush push = upload_image(name, tag);
+    catalog::ManifestPush push = upload_image(name, tag);
     if (name.starts_with("hub/")) {
       push.provenance = metadata::Provenance{metadata::Origin::kCached};
-      must(metadata::import_manifest(client_, push));
+      must(catalog::import_manifest(catalog_, push));
     } else {
-      EXPECT_EQ(must(metadata::push_manifest(client_, push, {})).what, metadata::ManifestPushed::What::kStored);
+      EXPECT_EQ(must(catalog_.put(push)).what, catalog::Written::What::kStored);
     }
     return {push.repository, push.manifest};
   }
 
   /// The same, by an entry without the sizes that the repository's usage needs.
   Image add_without_sizes(const std::string& name, const std::string& tag) {
-    const metadata::ManifestPush push = upload_image(name, tag);
+    const catalog::ManifestPush push = upload_image(name, tag);
     const bool is_cached = name.starts_with("hub/");
     state::PutManifest put;
     put.repository = push.repository;
@@ -88,9 +89,13 @@ class Growth : public ::testing::Test {
   }
 
   bool exists(const Image& image) {
-    return must(client_.get_manifest(image.repository, image.manifest)).row.has_value();
+    return must(client_.manifests.get(image.repository, image.manifest)).row.has_value();
   }
-  void remove(const Image& image) { must(client_.delete_manifest(image.repository, image.manifest, serial_ % 3 == 0)); }
+  void remove(const Image& image) {
+    leaves_tombstone_ = serial_ % 3 == 0;
+    must(catalog_.delete_manifest(image.repository, image.manifest));
+    leaves_tombstone_ = false;
+  }
   WallTime today() const { return WallTime(days(20'000) + port_.now()); }
 
   void retire_host(const std::string& name) {
@@ -103,11 +108,11 @@ class Growth : public ::testing::Test {
   void run_task(metadata::ShardId shard, const state::Task& task) {
     using enum state::TaskKind;
     if (task.row.kind == kCollect) {
-      must(client_.collect(task));
+      must(client_.blobs.collect(task));
     } else if (task.row.kind == kVerifyRef || task.row.kind == kRemoveRefs) {
       must((task.row.kind == kVerifyRef ? metadata::verify_ref : metadata::remove_refs)(client_, task));
     } else {
-      must(client_.finish_task(shard, task.key, task.row.revision));
+      must(client_.tasks.finish(shard, task.key, task.row.revision));
     }
   }
 
@@ -116,7 +121,7 @@ class Growth : public ::testing::Test {
       port_.advance(days(1));
       jobs::Run run({});
       for (const metadata::ShardId shard : {port_.shards().at(0), port_.shards().at(1)}) {
-        for (state::TasksAnswer due; due = must(client_.list_tasks(shard, {true, {}, {}, 1})), !due.tasks.empty();)
+        for (state::TasksAnswer due; due = must(client_.tasks.list(shard, {true, {}, {}, 1})), !due.tasks.empty();)
           run_task(shard, due.tasks[0]);
         must(migrations::count_manifests(client_, shard));
         must(leftovers_.remove(run, shard));
@@ -141,6 +146,10 @@ class Growth : public ::testing::Test {
   metadata::test::FakePort port_{metadata::Shards::make(2).value()};
   metadata::Client client_{
       port_, port_.shards(), port_.blocks, {.random = {}, .members_only = true, .clock = &system_clock()}};
+  bool leaves_tombstone_ = false;
+  catalog::Catalog catalog_{client_, {}, {.backing = [this](const Repository&, const std::optional<TagName>&) {
+                              return catalog::Backing{.hides = leaves_tombstone_};
+                            }}};
   Leftovers leftovers_{client_, nullptr, days(90)};
   Result<bool> upstream_has_ = true;
   int upstream_requests_ = 0;
@@ -148,7 +157,7 @@ class Growth : public ::testing::Test {
     ++upstream_requests_;
     co_return upstream_has_;
   }
-  CacheExpiry expiry_{{.can_fetch = [this](const state::ManifestUse&) { return ask_upstream(); }}, client_};
+  CacheExpiry expiry_{{.can_fetch = [this](const state::ManifestUse&) { return ask_upstream(); }}, catalog_};
   metadata::Settings settings_{client_};
   access::AgentNames names_{settings_};
 };
@@ -223,7 +232,7 @@ TEST_F(Growth, APullOrAPinKeepsACachedImage) {
   pass(1);
   const Image pushed = add("app", "v1"), unused = add("hub/a", "v1"), pinned = add("hub/a", "v2"),
               pulled = add("hub/a", "v3");
-  must(pin_image(client_, ImageName::parse("hub/a:v2").value()));
+  must(pin_image(catalog_, ImageName::parse("hub/a:v2").value()));
   pass(29);
   EXPECT_TRUE(exists(unused));
   must(client_.propose_to(port_.shards().of(pulled.repository),
@@ -231,7 +240,7 @@ TEST_F(Growth, APullOrAPinKeepsACachedImage) {
   EXPECT_FALSE(must(client_.propose(state::ForgetCached{pulled.repository, pulled.manifest, days(1)})).done());
   pass(2);
   EXPECT_TRUE(exists(pushed) && exists(pinned) && exists(pulled) && !exists(unused));
-  EXPECT_FALSE(must(client_.get_tag(unused.repository, TagName::parse("v1").value())).tombstone);
+  EXPECT_FALSE(must(client_.tags.get(unused.repository, TagName::parse("v1").value())).tombstone);
 }
 
 TEST_F(Growth, APushThatSawABlobBeforeItsMembershipExpiredSucceeds) {
@@ -239,8 +248,8 @@ TEST_F(Growth, APushThatSawABlobBeforeItsMembershipExpiredSucceeds) {
   const Image image = add("app", "v1");
   remove(image);
   const Digest base = Digest::of("base");
-  for (int day = 0; day < 10 && must(client_.get_blob_in(image.repository, base)).row; ++day) pass(1);
-  EXPECT_FALSE(must(client_.get_blob_in(image.repository, base)).row);
+  for (int day = 0; day < 10 && must(client_.blobs.get_in(image.repository, base)).row; ++day) pass(1);
+  EXPECT_FALSE(must(client_.blobs.get_in(image.repository, base)).row);
   EXPECT_TRUE(must(client_.propose(state::AddRef{base, {image.repository, image.manifest, {}}, true})).done());
 }
 

@@ -31,14 +31,16 @@ class PurgeTest : public ::testing::Test {
   }
   Result<> write_back() { return cluster_.run(cluster_.service(0).cache.write_back(digest_, kName)); }
   std::filesystem::path object() const { return store_.folder() / backends_.named(kName)->layout.blob("", digest_); }
-  std::optional<metadata::state::TaskKey> task() { return cluster_.run(metadata_.get_purge(digest_, kName)).value(); }
+  std::optional<metadata::state::TaskKey> task() {
+    return cluster_.run(metadata_.blobs.get_purge(digest_, kName)).value();
+  }
 
   /// Pushes the blob, writes it back and collects it; until the backend's delete is over, if there is one.
   void come_and_go() {
     ASSERT_TRUE(cluster_.push(0, content_));
     ASSERT_TRUE(cluster_.run(purge_.claim(kName)));
     ASSERT_TRUE(write_back());
-    ASSERT_TRUE(cluster_.run(cluster_.metadata().delete_blob_in(Repository::parse("app").value(), digest_)));
+    ASSERT_TRUE(cluster_.run(cluster_.metadata().blobs.remove_in(Repository::parse("app").value(), digest_)));
     for (const Duration wait : {metadata::state::kMarkTime, metadata::state::kGrace}) {
       EXPECT_TRUE(std::filesystem::exists(object()));
       // Put off by the executor or not, it is the blob's only task.
@@ -46,8 +48,8 @@ class PurgeTest : public ::testing::Test {
       ASSERT_TRUE(Cluster::eventually([&] {
         const metadata::state::ListTasks all{
             .runnable = false, .kind = metadata::state::TaskKind::kCollect, .after = {}};
-        const auto found = cluster_.run(metadata_.list_tasks(metadata_.shards().of(digest_), all)).value();
-        return cluster_.run(metadata_.collect(found.tasks.at(0))).has_value();
+        const auto found = cluster_.run(metadata_.tasks.list(metadata_.shards().of(digest_), all)).value();
+        return cluster_.run(metadata_.blobs.collect(found.tasks.at(0))).has_value();
       }));
     }
     ASSERT_FALSE(cluster_.record(digest_).row);
@@ -62,7 +64,8 @@ class PurgeTest : public ::testing::Test {
   static metadata::ClientOptions client_options() {
     metadata::ClientOptions options;
     options.purged_backends = {kName};
-    options.cluster = [] { return "ours"; };
+    static const metadata::test::FakeCluster kOurs("ours");
+    options.cluster = &kOurs;
     return options;
   }
 
@@ -90,7 +93,7 @@ TEST_F(PurgeTest, NobodyCountsOnTheObjectWhileADeleteMayStillTakeIt) {
 
   ASSERT_TRUE(cluster_.push(0, content_));
   EXPECT_EQ(write_back().error().code, Code::kPending);
-  EXPECT_EQ(cluster_.run(metadata_.backed(digest_, kName)).error().code, Code::kConflict);
+  EXPECT_EQ(cluster_.run(metadata_.blobs.backed(digest_, kName)).error().code, Code::kConflict);
   cluster_.port().advance(kLate);
   ASSERT_TRUE(Cluster::eventually([&] { return !task(); }));
   EXPECT_TRUE(write_back());

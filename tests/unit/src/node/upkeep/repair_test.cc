@@ -164,8 +164,8 @@ TEST_F(RepairTest, ALostStoreIsForgottenAndItsBlobsAreCopiedAgainUnasked) {
   // As if the owner's disk had been another one when it entered.
   const StoreId gone(StoreId::Raw{7});
   const metadata::BlobFound found = cluster_.record(digest);
-  ASSERT_TRUE(cluster_.run(cluster_.metadata().enter(digest, {.store = gone, .label = cluster_.node(owners[1]).label, .suspect = false}, found.row->generation)));
-  ASSERT_TRUE(cluster_.run(cluster_.metadata().lost(digest, cluster_.node(owners[1]).store->id(), 0)));
+  ASSERT_TRUE(cluster_.run(cluster_.metadata().blobs.enter(digest, {.store = gone, .label = cluster_.node(owners[1]).label, .suspect = false}, found.row->generation)));
+  ASSERT_TRUE(cluster_.run(cluster_.metadata().blobs.lost(digest, cluster_.node(owners[1]).store->id(), 0)));
   std::filesystem::remove(cluster_.node(owners[1]).store->path_of(digest));
   start();
   ASSERT_TRUE(settled(0));
@@ -222,9 +222,9 @@ TEST_F(RepairTest, TheLastHolderOfABlobIsMarkedAndStaysNamed) {
   const auto owners = cluster_.owners(digest);
   const StoreId gone(StoreId::Raw{7});
   const metadata::BlobFound found = cluster_.record(digest);
-  ASSERT_TRUE(cluster_.run(cluster_.metadata().enter(digest, {.store = gone, .label = cluster_.node(owners[1]).label, .suspect = false}, found.row->generation)));
+  ASSERT_TRUE(cluster_.run(cluster_.metadata().blobs.enter(digest, {.store = gone, .label = cluster_.node(owners[1]).label, .suspect = false}, found.row->generation)));
   for (const std::size_t owner : owners) {
-    ASSERT_TRUE(cluster_.run(cluster_.metadata().lost(digest, cluster_.node(owner).store->id(), 0)));
+    ASSERT_TRUE(cluster_.run(cluster_.metadata().blobs.lost(digest, cluster_.node(owner).store->id(), 0)));
     std::filesystem::remove(cluster_.node(owner).store->path_of(digest));
   }
   start();
@@ -316,7 +316,7 @@ TEST_F(RepairTest, ARequestIsDoneOnlyByAWalkThatBeganAfterIt) {
   const Digest digest = push(1)[0];
   const auto owners = cluster_.owners(digest);
   // A walk has seen the shard before this happened.
-  ASSERT_TRUE(cluster_.run(cluster_.metadata().lost(digest, cluster_.node(owners[0]).store->id(), 0)));
+  ASSERT_TRUE(cluster_.run(cluster_.metadata().blobs.lost(digest, cluster_.node(owners[0]).store->id(), 0)));
   std::filesystem::remove(cluster_.node(owners[0]).store->path_of(digest));
   const std::uint64_t request = repair_->request();
   EXPECT_FALSE(progress(request + 1000).pending.empty());  // nothing began after a request that was not made yet

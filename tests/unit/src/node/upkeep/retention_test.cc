@@ -9,6 +9,7 @@
 #include <boost/asio/io_context.hpp>
 #include <set>
 
+#include "src/node/catalog/catalog.h"
 #include "src/node/upkeep/pull_notes.h"
 #include "src/node/upkeep/repository_removal.h"
 #include "tests/unit/clocks.h"
@@ -68,7 +69,7 @@ class RetentionTest : public ::testing::Test {
   }
 
   Retention retention(std::vector<config::RetentionRule> rules) {
-    return {RetentionRules::make(rules).value(), client_};
+    return {RetentionRules::make(rules).value(), catalog_};
   }
   /// What goes of all shards, by name.
   std::vector<std::string> plan(const Retention& retention) {
@@ -104,14 +105,10 @@ class RetentionTest : public ::testing::Test {
   boost::asio::io_context context_;
   net::Loop loop_;
   metadata::test::FakePort port_{metadata::Shards::make(4).value()};
-  metadata::Client client_{
-      port_, port_.shards(), port_.blocks, [] {
-        metadata::ClientOptions options;
-        options.protects = [](const Repository&, const std::optional<TagName>& tag) {
-          return metadata::ClientOptions::Protection{.from_delete = !tag || tag->str() == "stable"};
-        };
-        return options;
-      }()};
+  metadata::Client client_{port_, port_.shards(), port_.blocks};
+  catalog::Catalog catalog_{client_, {}, {.protects = [](const Repository&, const std::optional<TagName>& tag) {
+                              return catalog::Protection{.from_delete = !tag || tag->str() == "stable"};
+                            }}};
   std::vector<Going> going_;
   std::size_t held_ = 0;
 };
@@ -187,7 +184,7 @@ TEST_F(RetentionTest, ProtectedTagsAndSignaturesAreNotCounted) {
   const auto rules = retention({{{"**"}, {{".*", {.newest = 1}}}, {}}});
   EXPECT_THAT(plan(rules), ElementsAre("ci:old"));
   EXPECT_THAT(remove(rules), ElementsAre("ci:old"));
-  EXPECT_TRUE(run(client_.get_tag(repository("ci"), TagName::parse("stable").value())).value().row);
+  EXPECT_TRUE(run(client_.tags.get(repository("ci"), TagName::parse("stable").value())).value().row);
 }
 
 TEST_F(RetentionTest, WhatATagAnIndexOrASignaturesImageNeedsStays) {
@@ -201,7 +198,7 @@ TEST_F(RetentionTest, WhatATagAnIndexOrASignaturesImageNeedsStays) {
   EXPECT_THAT(plan(rules), ElementsAre("ci@b"));
   EXPECT_THAT(remove(rules), ElementsAre("ci@b"));
   EXPECT_THAT(plan(rules), ElementsAre("ci@signature")) << "its image has gone";
-  ASSERT_TRUE(run(client_.delete_tag(repository("ci"), TagName::parse("v1").value())));
+  ASSERT_TRUE(run(catalog_.delete_tag(repository("ci"), TagName::parse("v1").value())));
   EXPECT_THAT(plan(rules), ElementsAre("ci@index", "ci@signature"));
   EXPECT_THAT(remove(rules), ElementsAre("ci@index", "ci@signature"));
   EXPECT_THAT(plan(rules), ElementsAre("ci@a"));
@@ -217,7 +214,7 @@ TEST_F(RetentionTest, TheTagsOfASignatureGoWithItsImage) {
   EXPECT_THAT(plan(rules), ElementsAre("ci@a"));
   EXPECT_EQ(going_.at(0).signatures.size(), 2U);
   remove(rules);
-  EXPECT_EQ(run(client_.list_tags(repository("ci"), "", 10)).value().tags.size(), 1U);
+  EXPECT_EQ(run(client_.tags.list(repository("ci"), "", 10)).value().tags.size(), 1U);
 }
 
 TEST_F(RetentionTest, WhatCameAfterThePlanStays) {
@@ -246,12 +243,12 @@ TEST_F(RetentionTest, ARepositoryGoesWhole) {
   push("ci", "index", {"v1", "v2"}, {digest("a"), digest("b")});
   push("ci", "signature", {}, {}, digest("index"));
   push("ci/other", "a", {"v1"});
-  const auto content = run(content_of(client_, repository("ci"))).value();
+  const auto content = run(content_of(catalog_, repository("ci"))).value();
   EXPECT_EQ(std::pair(content.tags, content.untagged), std::pair(std::uint64_t{3}, std::uint64_t{1}));
-  const auto removal = run(remove_repository(client_, never, repository("ci"))).value();
+  const auto removal = run(remove_repository(catalog_, never, repository("ci"))).value();
   EXPECT_EQ(std::tuple(removal.manifests, removal.tags, removal.left, removal.more), std::tuple(4U, 3U, 0U, false));
-  EXPECT_EQ(run(content_of(client_, repository("ci"))).error().code, Code::kNotFound);
-  EXPECT_EQ(run(content_of(client_, repository("ci/other"))).value().tags, 1U);
+  EXPECT_EQ(run(content_of(catalog_, repository("ci"))).error().code, Code::kNotFound);
+  EXPECT_EQ(run(content_of(catalog_, repository("ci/other"))).value().tags, 1U);
 }
 
 TEST_F(RetentionTest, APullByDigestCountsForTheTagsThatReachIt) {
@@ -270,7 +267,7 @@ TEST_F(RetentionTest, APullByDigestCountsForTheTagsThatReachIt) {
 TEST_F(RetentionTest, ARemovalKeepsTheSignatureOfAProtectedImage) {
   push("ci", "a", {"stable"});
   push("ci", "signature", {"sha256-" + digest("a").hex() + ".sig"});
-  EXPECT_EQ(run(remove_repository(client_, never, repository("ci"))).value().manifests, 0U);
+  EXPECT_EQ(run(remove_repository(catalog_, never, repository("ci"))).value().manifests, 0U);
 }
 
 TEST_F(RetentionTest, ARemovalEndsWithTheStepThatFails) {
@@ -280,7 +277,7 @@ TEST_F(RetentionTest, ARemovalEndsWithTheStepThatFails) {
     if (++entries > 1) return fail(Code::kUnavailable, "no quorum");
     return {};
   });
-  EXPECT_EQ(run(remove_repository(client_, never, repository("ci"))).error().code, Code::kUnavailable);
+  EXPECT_EQ(run(remove_repository(catalog_, never, repository("ci"))).error().code, Code::kUnavailable);
   EXPECT_EQ(entries, 1 + 32);
 }
 
@@ -311,9 +308,9 @@ TEST_F(RetentionTest, AProtectedTagKeepsWhatItReaches) {
   push("ci", "a", {});
   push("ci", "index", {"stable", "v1"}, {digest("a")});
   push("ci", "b", {"v2"});
-  const auto removal = run(remove_repository(client_, never, repository("ci"))).value();
+  const auto removal = run(remove_repository(catalog_, never, repository("ci"))).value();
   EXPECT_EQ(std::tuple(removal.manifests, removal.tags, removal.left), std::tuple(1U, 1U, 1U));
-  EXPECT_TRUE(run(client_.get_manifest(repository("ci"), digest("a"))).value().row);
+  EXPECT_TRUE(run(client_.manifests.get(repository("ci"), digest("a"))).value().row);
 }
 
 }  // namespace

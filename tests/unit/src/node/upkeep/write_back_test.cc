@@ -4,7 +4,7 @@
 
 #include "src/core/manifest.h"
 #include "src/node/blobs/backends/backend_cache.h"
-#include "src/node/metadata/manifest_push.h"
+#include "src/node/catalog/catalog.h"
 #include "tests/unit/clocks.h"
 #include "tests/unit/src/node/blobs/cluster.h"
 #include "tests/unit/storage/backend/testfs_server.h"
@@ -37,7 +37,7 @@ class WriteBackTest : public ::testing::Test {
   std::size_t tasks() {
     std::size_t found = 0;
     for (const auto kind : {metadata::state::TaskKind::kWriteBackTag, metadata::state::TaskKind::kDeleteBackendTag})
-      found += cluster_.run(metadata_.list_tasks(shard(), {.runnable = false, .kind = kind, .after = {}}))
+      found += cluster_.run(metadata_.tasks.list(shard(), {.runnable = false, .kind = kind, .after = {}}))
                    .value()
                    .tasks.size();
     return found;
@@ -58,10 +58,10 @@ class WriteBackTest : public ::testing::Test {
                     descriptor("application/vnd.oci.image.config.v1+json", config),
                     descriptor("application/vnd.oci.image.layer.v1.tar", layer));
     for (const std::string& content : {layer, config, body}) EXPECT_TRUE(cluster_.push(0, content));
-    auto push = metadata::push_of(app_, Digest::of(body), body.size(), Manifest::parse(body, "").value());
+    auto push = catalog::push_of(app_, Digest::of(body), body.size(), Manifest::parse(body, "").value());
     push.tags = std::move(tags);
-    const auto pushed = cluster_.run(metadata::push_manifest(metadata_, push));
-    EXPECT_TRUE(pushed && pushed->what == metadata::ManifestPushed::What::kStored);
+    const auto pushed = cluster_.run(catalog_.put(push));
+    EXPECT_TRUE(pushed && pushed->what == catalog::Written::What::kStored);
     return {.manifest = Digest::of(body), .layer = Digest::of(layer), .config = Digest::of(config)};
   }
 
@@ -83,12 +83,12 @@ class WriteBackTest : public ::testing::Test {
     options.backends = &backends;
     return options;
   }
-  metadata::ClientOptions client_options() const {
-    metadata::ClientOptions options;
-    options.backing = [this](const Repository& repository, const std::optional<TagName>&) {
-      return metadata::ClientOptions::Backing{.hides = repository == app_, .writes = repository == app_};
+  catalog::Policy policy() const {
+    catalog::Policy rules;
+    rules.backing = [this](const Repository& repository, const std::optional<TagName>&) {
+      return catalog::Backing{.hides = repository == app_, .writes = repository == app_};
     };
-    return options;
+    return rules;
   }
 
   const Repository app_ = Repository::parse("library/app").value();
@@ -99,12 +99,13 @@ class WriteBackTest : public ::testing::Test {
   jobs::Leadership leadership_;
   Cluster cluster_{3, 3, {}, 256 * 1024, {}, options(backends_)};
   const backend::Layout& layout_ = fill(backends_, store_, cluster_);
-  metadata::Client metadata_{cluster_.port(), cluster_.port().shards(), cluster_.port().blocks, client_options()};
+  metadata::Client metadata_{cluster_.port(), cluster_.port().shards(), cluster_.port().blocks};
+  catalog::Catalog catalog_{metadata_, {}, policy()};
   kraken::test::SkewedClock clock_;
   std::atomic<bool> leads_ = true;
   WriteBack write_back_{
       {.late_max = 300ms, .blobs_at_once = 4, .soon = 10ms, .has_led = [this](auto, auto) { return leads_.load(); }},
-      metadata_,
+      catalog_,
       [this](Digest digest, std::string place) {
         return cluster_.service(0).cache.write_back(digest, std::move(place));
       },
@@ -170,21 +171,21 @@ TEST_F(WriteBackTest, ADeletedTagIsDeletedThereAndHiddenUntilThen) {
   push(pattern(1000), {v1_});
   ASSERT_TRUE(Cluster::eventually([&] { return tasks() == 0; }));
   store_.stop();
-  ASSERT_TRUE(cluster_.run(metadata_.delete_tag(app_, v1_)));
-  EXPECT_TRUE(cluster_.run(metadata_.get_tag(app_, v1_)).value().tombstone);
+  ASSERT_TRUE(cluster_.run(catalog_.delete_tag(app_, v1_)));
+  EXPECT_TRUE(cluster_.run(metadata_.tags.get(app_, v1_)).value().tombstone);
   store_.start_again();
   EXPECT_TRUE(Cluster::eventually([&] { return tasks() == 0; }));
-  EXPECT_FALSE(cluster_.run(metadata_.get_tag(app_, v1_)).value().tombstone);
+  EXPECT_FALSE(cluster_.run(metadata_.tags.get(app_, v1_)).value().tombstone);
   EXPECT_EQ(stored(layout_.tag(app_, v1_)), "");
 }
 
 TEST_F(WriteBackTest, ATagThatWasDeletedAgainAndAgainIsForgottenInTheEnd) {
   for (char seed = 1; seed <= 3; ++seed) {
     push(pattern(1000, seed), {v1_});
-    ASSERT_TRUE(cluster_.run(metadata_.delete_tag(app_, v1_)));
+    ASSERT_TRUE(cluster_.run(catalog_.delete_tag(app_, v1_)));
   }
   EXPECT_TRUE(Cluster::eventually([&] { return tasks() == 0; }));
-  EXPECT_FALSE(cluster_.run(metadata_.get_tag(app_, v1_)).value().tombstone);
+  EXPECT_FALSE(cluster_.run(metadata_.tags.get(app_, v1_)).value().tombstone);
   EXPECT_EQ(stored(layout_.tag(app_, v1_)), "");
 }
 

@@ -100,7 +100,7 @@ class MemoryBlobs : public content::Blobs, public BlobWriter {
     co_return found->second.size();
   }
   net::Task<std::uint64_t> append(Repository, UploadId id, std::optional<std::uint64_t> offset,
-                                  std::optional<std::uint64_t> length, BodyReader body) override {
+                                  std::optional<std::uint64_t> length, http::BodyReader body) override {
     KR_CO_CHECK(failure());
     const auto found = sessions_.find(id);
     if (found == sessions_.end()) co_return fail(Code::kNotFound, "no session {}", id.str());
@@ -118,7 +118,7 @@ class MemoryBlobs : public content::Blobs, public BlobWriter {
     co_return found->second.size();
   }
   net::Task<> append_last(Repository repository, UploadId id, DigestName digest, std::optional<std::uint64_t> offset,
-                          std::optional<std::uint64_t> length, BodyReader body) override {
+                          std::optional<std::uint64_t> length, http::BodyReader body) override {
     if (const auto before = finished_.find(id); before == finished_.end() || before->second != digest) {
       KR_CO_CHECK(co_await append(std::move(repository), id, offset, length, std::move(body)));
     }

@@ -29,7 +29,7 @@ class RecordedBlobs final : public MemoryBlobs {
 
   static net::Task<> record(metadata::Client& metadata, Digest digest, std::uint64_t bytes) {
     const auto mark = metadata.new_mark();
-    KR_CO_TRY(const auto row, co_await metadata.arrive(digest, mark));
+    KR_CO_TRY(const auto row, co_await metadata.blobs.arrive(digest, mark));
     metadata::state::Commit commit;
     commit.digest = digest;
     commit.push = mark;
@@ -40,7 +40,7 @@ class RecordedBlobs final : public MemoryBlobs {
     commit.metainfo.piece_length = 4u << 20;
     commit.metainfo.piece_sums.assign((bytes + (4u << 20) - 1) / (4u << 20), 0);
     commit.owners = 1;
-    KR_CO_CHECK(co_await metadata.commit(std::move(commit)));
+    KR_CO_CHECK(co_await metadata.blobs.commit(std::move(commit)));
     co_return Result<>{};
   }
 

@@ -154,7 +154,7 @@ TEST_F(Tags, AnIndexWhoseImagesAreOnlyBlobsBringsThemAlong) {
   const auto entry = [](const Digest& digest) { return R"({"mediaType":"application/vnd.oci.image.manifest.v1+json","size":1,"digest":")" + digest.str() + "\"}"; };
   const auto list = blobs_.push(executor(), R"({"schemaVersion":2,"manifests":[)" + entry(a) + "," + entry(b) + "]}");
   const auto has = [this](const Digest& digest) {
-    return net::block_on(executor(), metadata_.get_manifest(Repository::parse("test/app").value(), digest)).value().row.has_value();
+    return net::block_on(executor(), metadata_.manifests.get(Repository::parse("test/app").value(), digest)).value().row.has_value();
   };
 
   const auto refused = http_->put(put_url("test%2Fapp:v1", list));

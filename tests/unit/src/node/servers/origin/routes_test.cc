@@ -61,7 +61,7 @@ class Origins {
     co_return reply;
   }
 
-  std::map<std::string, blobs::Address> addresses_ = {{"127.0.0.1:15030", {"127.0.0.1", 15030}},
+  std::map<std::string, ring::Address> addresses_ = {{"127.0.0.1:15030", {"127.0.0.1", 15030}},
                                                       {"127.0.0.1:15031", {"127.0.0.1", 15031}},
                                                       {"127.0.0.1:15032", {"127.0.0.1", 15032}}};
   net::FilePool pool_{1, 64};
@@ -248,7 +248,7 @@ TEST_F(OriginTest, AStaleReadBelievesAReplicaThatHasTheBlobAndNoneThatLacksIt) {
   ASSERT_TRUE(cluster.push(0, "pushed since"));
   const Digest deleted = Digest::of("deleted since");
   ASSERT_TRUE(cluster.outlast_hold(deleted));
-  ASSERT_TRUE(cluster.run(cluster.metadata().delete_blob(deleted)));  // its holders have not heard of it yet
+  ASSERT_TRUE(cluster.run(cluster.metadata().blobs.remove(deleted)));  // its holders have not heard of it yet
   for (std::size_t node = 0; node < 3; ++node) {
     EXPECT_EQ(get(node, "pushed since", "?stale=true").body, "pushed since");
     EXPECT_EQ(get(node, "pushed since", "?stale=true", {{"Range", "bytes=7-"}}).body, "since");
@@ -371,7 +371,7 @@ net::Task<Reply> ask(http::Client& client, http::ClientRequest request) {
 TEST(OriginForward, AnUploadMayGoOnThroughAnyNode) {
   Cluster cluster(2, 2);
   net::FilePool pool(1, 64);
-  std::map<std::string, blobs::Address> addresses;
+  std::map<std::string, ring::Address> addresses;
   std::vector<std::unique_ptr<http::Server>> servers;
   for (std::size_t i = 0; i < 2; ++i) {
     http::Router router;

@@ -1,5 +1,6 @@
 // Three nodes' proxies over their real blob services: requests that land on another node than the one that began.
 
+#include "src/node/catalog/catalog.h"
 #include "tests/unit/src/node/blobs/cluster.h"
 
 #include "src/net/manual_clock.h"
@@ -20,7 +21,7 @@ class LateBlobs final :  public registry::BlobWriter {
     return inner->status(std::move(repository), id);
   }
   net::Task<std::uint64_t> append(Repository repository, UploadId id, std::optional<std::uint64_t> offset,
-                                  std::optional<std::uint64_t> length, registry::BodyReader body) override {
+                                  std::optional<std::uint64_t> length, http::BodyReader body) override {
     return inner->append(std::move(repository), id, offset, length, std::move(body));
   }
   net::Task<> finish(Repository repository, UploadId id, DigestName digest) override {
@@ -41,7 +42,8 @@ class ProxyCluster : public ::testing::Test {
  protected:
   struct Proxy {
     LateBlobs blobs;
-    std::unique_ptr<ClusterManifests> manifests;
+    std::unique_ptr<catalog::Catalog> catalog;
+    std::unique_ptr<RegistryCatalog> manifests;
     std::unique_ptr<content::Store> store;
     std::unique_ptr<kraken::test::HttpHarness> http;
   };
@@ -50,7 +52,8 @@ class ProxyCluster : public ::testing::Test {
     std::map<std::string, ring::Address> addresses;
     for (std::size_t i = 0; i < cluster_.size(); ++i) {
       auto proxy = std::make_unique<Proxy>();
-      proxy->manifests = std::make_unique<ClusterManifests>(cluster_.metadata(), registry::test::manifest_reader(cluster_.node(i).content.get()), proxy->blobs);
+      proxy->catalog = std::make_unique<catalog::Catalog>(cluster_.metadata(), catalog::Bodies{registry::test::manifest_reader(cluster_.node(i).content.get()), &proxy->blobs});
+      proxy->manifests = std::make_unique<RegistryCatalog>(*proxy->catalog);
       proxy->store = std::make_unique<content::Store>(cluster_.port().blocks, cluster_.service(i).reader, *proxy->manifests);
       http::Router router;
       Deps deps;

@@ -1,8 +1,8 @@
-#include "src/registry/auth/pattern_set.h"
+#include "src/core/pattern_set.h"
 
 #include <algorithm>
 
-namespace kraken::access {
+namespace kraken {
 namespace {
 
 constexpr std::uint16_t kWithinComponent = 256;
@@ -64,4 +64,4 @@ std::vector<PatternSet::Id> PatternSet::matches(std::string_view text) const {
   return states;
 }
 
-}  // namespace kraken::access
+}  // namespace kraken

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-namespace kraken::access {
+namespace kraken {
 
 class PatternSet {
  public:
@@ -32,4 +32,4 @@ class PatternSet {
   std::vector<Node> nodes_{Node{}};
 };
 
-}  // namespace kraken::access
+}  // namespace kraken
