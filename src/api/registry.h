@@ -76,10 +76,9 @@ inline constexpr struct Credentials {
   Typed<void, NodeKeys, NodeJoin> join_node{
       Route{kPost, "/join/node", kAdminPort, kAnybody, kEnroll, kUber},
       {.body_bytes = 4096, .response_bytes = kJoin.response_bytes, .timeout = kJoin.timeout}};
-  Typed<void, JoinTokenList> list_join_tokens{Route{kGet, "/join/tokens", kIndexPorts, kAdmin, kShow, kUber}};
-  Typed<void, AddedJoinToken, NewJoinToken> add_join_token{
-      Route{kPost, "/join/tokens", kIndexPorts, kAdmin, kAdminister, kUber}};
-  Typed<ById, void> revoke_join_token{Route{kDelete, "/join/tokens/<id>", kIndexPorts, kAdmin, kAdminister, kUber}};
+  Typed<void, JoinTokenList> list_join_tokens{admin(kGet, "/join/tokens", kAdmin, kIndexPorts)};
+  Typed<void, AddedJoinToken, NewJoinToken> add_join_token{admin(kPost, "/join/tokens", kAdmin, kIndexPorts)};
+  Typed<ById, void> revoke_join_token{admin(kDelete, "/join/tokens/<id>", kAdmin, kIndexPorts)};
 } kCredentials;
 
 }  // namespace kraken::api

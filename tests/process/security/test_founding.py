@@ -31,18 +31,16 @@ def wait_for_log(node: Node, pattern: str) -> str:
 
 
 class User:
-    """Somebody with an empty home directory."""
+    """Somebody with an empty home directory, on another host."""
 
-    def __init__(self, kraken: str, home: Path, node: Node) -> None:
-        self.kraken, self.home, self.address = kraken, home, f"{node.host}:5000"
+    def __init__(self, cluster: Cluster, home: Path, node: Node) -> None:
+        self.cluster, self.home, self.address = cluster, home, f"{node.host}:5000"
         self.environment = {"HOME": str(home)}
 
     def run(self, *words: str, stdin: str = "", **variables: str) -> subprocess.CompletedProcess[str]:
         """Without a terminal."""
         environment = self.environment | variables
-        return subprocess.run(
-            [self.kraken, *words], env=environment, input=stdin, capture_output=True, text=True, start_new_session=True, timeout=60 * SLACK, check=False
-        )
+        return self.cluster.run_command(words, environment, input=stdin, capture_output=True, start_new_session=True, timeout=60 * SLACK)
 
     def must(self, *words: str, stdin: str = "") -> str:
         done = self.run(*words, stdin=stdin)
@@ -57,7 +55,7 @@ class User:
         ours, theirs = pty.openpty()
         screen = ""
         with subprocess.Popen(
-            [self.kraken, "login", "admin", "--host", self.address], env=self.environment, stdin=theirs, stdout=theirs, stderr=theirs
+            [self.cluster.kraken, "login", "admin", "--host", self.address], env=self.environment, stdin=theirs, stdout=theirs, stderr=theirs
         ) as login:
             try:
                 for prompt, answer in dialogue:
@@ -104,7 +102,7 @@ def test_three_nodes_found_a_cluster_and_survive_the_loss_of_the_first(kraken: s
         assert {path.stat().st_mode & 0o777 for node in cluster.nodes for path in tls_of(node).iterdir()} == {0o600}
         assert [(tls_of(node) / "admin.password").exists() for node in cluster.nodes] == [True, False, False]
         password = Path(wait_for_log(first, r"password_file=(\S+)")).read_text()
-        admin = User(kraken, tmp_path, first)
+        admin = User(cluster, tmp_path, first)
         assert admin.log_in(password, KRAKEN_CA=str(tls_of(first) / "ca.crt")).returncode == 0
 
         assert third.stop() == 0
@@ -154,7 +152,7 @@ def test_a_node_with_data_gets_logins_and_keeps_its_ca(kraken: str, tmp_path: Pa
         password = (tls_of(node) / "admin.password").read_text()
         fingerprint = wait_for_log(node, r"tls.authority sha256=(\w{64})")
 
-        admin = User(kraken, tmp_path, node)
+        admin = User(cluster, tmp_path, node)
         assert f"CA SHA-256 {fingerprint}" in admin.must("cert", "show", str(tls_of(node) / "node.crt"))
         refused = admin.log_in(password)
         assert refused.returncode == 1 and fingerprint in refused.stderr and "--ca" in refused.stderr, refused
@@ -169,6 +167,7 @@ def test_a_node_with_data_gets_logins_and_keeps_its_ca(kraken: str, tmp_path: Pa
         made = admin.run("cert", "token", "--agents")
         (fetch,) = re.findall(rf"^(curl .* --pinnedpubkey sha256//\S+ https://{admin.address}/install) \| bash$", made.stderr, re.MULTILINE)
         assert made.stdout.startswith(f"K1.{fingerprint}.") and made.stdout.strip() not in made.stderr, made
+        admin.must("cert", "token", "--revoke", made.stdout.split(".")[2])
         assert node.registry("GET", "/install").status == 400
 
         # The new certificate has the same key, so the pin still holds.
