@@ -6,13 +6,14 @@
 #include "src/net/program.h"
 #include "src/net/deadline.h"
 #include "src/agent/unpack/docker.h"
+#include "src/base/text.h"
 
 namespace kraken::agent {
 
 namespace {
 
 std::string last_line(std::string_view text) {
-  while (text.ends_with('\n') || text.ends_with('\r') || text.ends_with(' ')) text.remove_suffix(1);
+  text = trim_end(text, "\n\r ");
   return std::string(text.substr(text.rfind('\n') + 1).substr(0, 500));
 }
 

@@ -3,17 +3,14 @@
 #include <pwd.h>
 #include <unistd.h>
 
-#include <charconv>
+#include "src/base/number.h"
 
 namespace kraken::agent {
 namespace {
 
 Result<std::uint32_t> account_named(const std::string& name) {
   constexpr std::size_t kEntryBytesMax = 64 << 10;
-  std::uint32_t number = 0;
-  const char* const end = name.data() + name.size();
-  if (const auto parsed = std::from_chars(name.data(), end, number); parsed.ec == std::errc() && parsed.ptr == end)
-    return number;
+  if (const auto number = parse_number<std::uint32_t>(name)) return *number;
   passwd entry{};
   passwd* found = nullptr;
   std::vector<char> strings(kEntryBytesMax);

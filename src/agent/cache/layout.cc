@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "src/base/file.h"
+#include "src/base/text.h"
 
 namespace kraken::agent {
 
@@ -76,17 +77,10 @@ StopMark take_stop_mark(const fs::path& cache_dir) {
   fs::remove(path, ignored);
   StopMark mark;
   if (!text) return mark;
-  std::string_view rest = *text;
-  for (bool first = true; !rest.empty(); first = false) {
-    const std::size_t end = std::min(rest.find('\n'), rest.size());
-    const std::string_view line = rest.substr(0, end);
-    rest.remove_prefix(std::min(end + 1, rest.size()));
-    if (first) {
-      mark.clean = !line.empty() && line == boot_id();  // an empty line names no boot
-    } else if (const auto digest = Digest::from_hex(line)) {
-      mark.doubted.insert(*digest);
-    }
-  }
+  const std::string_view boot = std::string_view(*text).substr(0, text->find('\n'));
+  mark.clean = !boot.empty() && boot == boot_id();
+  for (const std::string_view line : split(std::string_view(*text).substr(boot.size()), '\n'))
+    if (const auto digest = Digest::from_hex(line)) mark.doubted.insert(*digest);
   return mark;
 }
 

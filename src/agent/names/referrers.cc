@@ -4,12 +4,12 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "src/agent/unix_age.h"
 #include "src/base/file.h"
 #include "src/base/json_fields.h"
 #include "src/base/log.h"
+#include "src/base/number.h"
 
 namespace kraken::agent {
 
@@ -115,15 +115,12 @@ net::Task<registry::ReferrersPage> Referrers::list(Repository repository, Digest
 Result<Referrers::Kept> Referrers::kept(const std::string& name) const {
   KR_TRY(const std::string content, file::read_all(folder_ / name, kListBytesMax));
   const std::size_t end = content.find('\n');
-  std::uint32_t sum = 0;
-  std::int64_t seconds = 0;
-  const char* const begin = content.data();
-  if (end == std::string::npos || end <= kSumDigits + 1 ||
-      std::from_chars(begin, begin + kSumDigits, sum, 16).ptr != begin + kSumDigits ||
-      std::from_chars(begin + kSumDigits + 1, begin + end, seconds).ptr != begin + end ||
-      crc32(std::string_view(content).substr(kSumDigits + 1)) != sum)
+  const std::string_view header = std::string_view(content).substr(0, end);
+  const auto sum = parse_number<std::uint32_t>(header.substr(0, kSumDigits), 16);
+  const auto seconds = parse_number<std::int64_t>(header.substr(std::min(kSumDigits + 1, header.size())));
+  if (end == std::string::npos || !seconds || sum != crc32(std::string_view(content).substr(kSumDigits + 1)))
     return fail(Code::kCorrupt, "{}: checksum mismatch", name);
-  return Kept{.json = content.substr(end + 1), .age = age_of(seconds)};
+  return Kept{.json = content.substr(end + 1), .age = age_of(*seconds)};
 }
 
 }  // namespace kraken::agent

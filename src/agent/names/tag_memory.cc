@@ -3,13 +3,13 @@
 #include <fcntl.h>
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 #include <vector>
 
 #include "src/agent/unix_age.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
+#include "src/base/number.h"
 
 namespace kraken::agent {
 
@@ -40,14 +40,6 @@ std::string_view word(std::string_view& text) {
   const std::string_view found = text.substr(0, end);
   text.remove_prefix(std::min(end + 1, text.size()));
   return found;
-}
-
-template <class T>
-std::optional<T> number(std::string_view text, int base) {
-  T value{};
-  const auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), value, base);
-  if (ec != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return value;
 }
 
 }  // namespace
@@ -83,11 +75,11 @@ void TagMemory::load() {
 }
 
 bool TagMemory::take_line(std::string_view line) {
-  const auto sum = number<std::uint32_t>(line.substr(0, kSumDigits), 16);
+  const auto sum = parse_number<std::uint32_t>(line.substr(0, kSumDigits), 16);
   if (line.size() <= kSumDigits || line[kSumDigits] != ' ') return false;
   line.remove_prefix(kSumDigits + 1);
   if (!sum || *sum != crc32(line)) return false;
-  const auto at = number<std::int64_t>(word(line), 10);
+  const auto at = parse_number<std::int64_t>(word(line));
   const std::string_view digest_text = word(line);
   const auto tag = QualifiedTag::parse(word(line));
   if (!at || !tag) return false;

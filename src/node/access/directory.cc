@@ -5,6 +5,7 @@
 
 #include "config/values.h"
 #include "src/base/log.h"
+#include "src/base/text.h"
 #include "src/core/digest.h"
 
 namespace kraken::access {
@@ -31,10 +32,8 @@ std::string Directory::text_of(const std::vector<std::string>& may) { return fmt
 
 std::vector<std::string> Directory::may_of(std::string_view text) {
   std::vector<std::string> out;
-  while (!text.empty()) {
-    out.emplace_back(text.substr(0, text.find(',')));
-    text.remove_prefix(std::min(out.back().size() + 1, text.size()));
-  }
+  for (const std::string_view word : split(text, ',')) out.emplace_back(word);
+  if (text.ends_with(',')) out.pop_back();
   return out;
 }
 

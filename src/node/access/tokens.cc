@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "src/base/text.h"
 #include "src/core/base64.h"
 #include "src/core/digest.h"
 #include "src/core/json_text.h"
@@ -75,18 +76,14 @@ bool Token::covers(Verb verb, std::string_view repository) const {
 Result<std::vector<Scope>> parse_scopes(const std::vector<std::string>& values) {
   constexpr std::string_view kType = "repository:";
   std::vector<Scope> out;
-  for (std::string_view rest : values) {
-    if (rest.size() > kScopeBytesMax)
+  for (const std::string_view value : values) {
+    if (value.size() > kScopeBytesMax)
       return fail(Code::kTooLarge, "scope is longer than {} characters", kScopeBytesMax);
-    while (!rest.empty()) {
-      std::string_view one = rest.substr(0, rest.find(' '));
-      rest.remove_prefix(std::min(one.size() + 1, rest.size()));
+    for (const std::string_view one : split(value, ' ')) {
       const auto colon = one.rfind(':');
       if (!one.starts_with(kType) || colon < kType.size()) continue;
       Scope scope{.repository = std::string(one.substr(kType.size(), colon - kType.size())), .actions = {}};
-      for (std::string_view actions = one.substr(colon + 1); !actions.empty();) {
-        const std::string_view action = actions.substr(0, actions.find(','));
-        actions.remove_prefix(std::min(action.size() + 1, actions.size()));
+      for (const std::string_view action : split(one.substr(colon + 1), ',')) {
         for (const std::string_view known : {"pull", "push", "delete"})
           if ((action == known || action == "*") && std::ranges::find(scope.actions, known) == scope.actions.end())
             scope.actions.emplace_back(known);

@@ -1,20 +1,17 @@
 #include "src/registry/auth/challenge.h"
 
-#include <algorithm>
-
 #include "src/base/printable.h"
+#include "src/base/text.h"
 #include "src/registry/oci/answers.h"
 
 namespace kraken::access {
 
 std::string_view credentials(const http::Operation& head, std::string_view scheme) {
-  std::string_view text = head.headers.first("Authorization");
+  const std::string_view text = head.headers.first("Authorization");
   if (text.size() <= scheme.size() || text[scheme.size()] != ' ' ||
       !http::equal_ignoring_case(text.substr(0, scheme.size()), scheme))
     return {};
-  text.remove_prefix(scheme.size());
-  text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
-  return text;
+  return trim_start(text.substr(scheme.size()), " ");
 }
 
 http::Answer error_response(const http::Operation& operation, int status, std::string_view code,

@@ -10,6 +10,7 @@
 
 #include "src/base/file.h"
 #include "src/base/secret.h"
+#include "src/base/text.h"
 
 namespace kraken::access {
 namespace {
@@ -51,13 +52,10 @@ std::string wrong_user(std::string_view user) {
 
 Result<Htpasswd> Htpasswd::parse(std::string_view text, const std::string& file) {
   Htpasswd out;
-  text = without_byte_order_mark(text);
-  for (std::size_t number = 1; !text.empty(); ++number) {
-    std::string_view line = text.substr(0, text.find('\n'));
-    text.remove_prefix(std::min(line.size() + 1, text.size()));
-    constexpr std::string_view kBlanks = " \t\r";
-    line = line.substr(0, line.find_last_not_of(kBlanks) + 1);
-    line.remove_prefix(std::min(line.find_first_not_of(kBlanks), line.size()));
+  std::size_t number = 0;
+  for (const std::string_view untrimmed : split(without_byte_order_mark(text), '\n')) {
+    ++number;
+    const std::string_view line = trim(untrimmed, " \t\r");
     if (line.empty() || line.starts_with('#')) continue;
     const auto colon = line.find(':');
     if (colon == std::string_view::npos)

@@ -4,6 +4,7 @@
 #include <array>
 #include <set>
 
+#include "src/base/text.h"
 #include "src/core/repository_pattern.h"
 
 namespace kraken::access {
@@ -108,9 +109,7 @@ std::vector<const Rules::Grantee*> Rules::grantees_of(std::string_view subject) 
   if (issuer != nullptr)
     for (const PatternSet::Id id : user_patterns_.matches(subject.substr(0, subject.find(' '))))
       out.push_back(&by_pattern_.at(id));
-  while (!subject.empty()) {
-    const std::string_view name = subject.substr(0, subject.find(' '));
-    subject.remove_prefix(std::min(name.size() + 1, subject.size()));
+  for (const std::string_view name : split(subject, ' ')) {
     add(name);
     if (const auto found = groups_.find(name); found != groups_.end()) std::ranges::for_each(found->second, add);
   }

@@ -1,7 +1,7 @@
 #include "src/registry/auth/subject.h"
 
-#include <charconv>
-#include <ranges>
+#include "src/base/number.h"
+#include "src/base/text.h"
 
 namespace kraken::access {
 namespace {
@@ -9,10 +9,9 @@ namespace {
 bool needs_escape(unsigned char c) { return c <= ' ' || c >= 0x7f; }
 
 bool starts_with_escape(std::string_view text) {
-  unsigned char byte = 0;
-  return text.size() >= 3 && text.front() == '%' &&
-         std::from_chars(text.data() + 1, text.data() + 3, byte, 16).ptr == text.data() + 3 &&
-         (needs_escape(byte) || byte == '%');
+  if (text.size() < 3 || text.front() != '%') return false;
+  const auto byte = parse_number<unsigned char>(text.substr(1, 2), 16);
+  return byte && (needs_escape(*byte) || *byte == '%');
 }
 
 }  // namespace
