@@ -2,7 +2,6 @@
 
 #include "src/api/binder.h"
 #include "src/api/registry.h"
-#include "src/core/base64.h"
 #include "src/net/identity.h"
 
 namespace kraken::access {
@@ -22,17 +21,7 @@ net::Task<api::Authority> tell_authority(Joining& joining) {
 
 net::Task<api::AgentCertificate> join(Joining& joining, const http::RequestHead& head, api::AgentJoin body) {
   if (head.audit && !body.label.empty()) head.audit->note("agent", body.label);
-  Joining::Asked asked{.request = std::move(body.request),
-                       .label = std::move(body.label),
-                       .token = std::move(body.token),
-                       .secret = std::move(body.secret),
-                       .proof = std::move(body.proof),
-                       .certificate = std::move(body.certificate),
-                       .signature = from_base64(body.signature).value_or(""),
-                       .addresses = std::move(body.addresses),
-                       .audit = head.audit};
-  KR_CO_TRY(const auto joined, co_await joining.join(std::move(asked), head.remote_address));
-  co_return api::AgentCertificate{joined.certificate, joined.authorities, joined.proof};
+  return joining.join(std::move(body), head.remote_address, head.audit);
 }
 
 net::Task<api::JoinTokenList> list(Joining& joining) {

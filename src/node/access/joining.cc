@@ -8,6 +8,7 @@
 #include "config/host_list.h"
 #include "src/base/log.h"
 #include "src/base/rng.h"
+#include "src/core/base64.h"
 #include "src/net/deadline.h"
 #include "src/net/file_pool.h"
 #include "src/net/identity.h"
@@ -96,7 +97,7 @@ net::Task<std::string> Joining::issuer() const {
 // ---- who may join ----
 
 /// An agent goes on by the certificate that it has.
-Result<Joining::Right> Joining::right_of_certificate(const Asked& asked) const {
+Result<Joining::Right> Joining::right_of_certificate(const api::AgentJoin& asked) const {
   if (!has_revocations_()) return fail(Code::kUnavailable, "this node has not loaded the revoked certificates yet");
   const net::PemFile chain{.path = "the agent's certificate", .text = asked.certificate};
   const auto read = net::read_certificates(chain);
@@ -108,8 +109,8 @@ Result<Joining::Right> Joining::right_of_certificate(const Asked& asked) const {
     return fail(Code::kDenied, "the certificate has expired, and enrollment.grace has passed");
   const bool has_expired = expiry <= now;
   KR_TRY(const std::string identity,
-         net::signer_of(asked.request, asked.signature, chain, certificates_->files().authorities,
-                        has_expired ? expiry - std::chrono::seconds(1) : now));
+         net::signer_of(asked.request, from_base64(asked.signature).value_or(""), chain,
+                        certificates_->files().authorities, has_expired ? expiry - std::chrono::seconds(1) : now));
   if (certificates_->trust().is_revoked(facts))
     return fail(Code::kDenied, "the certificate of {} was revoked", identity);
   const auto own = net::Identity::parse(certificates_->identity());
@@ -120,7 +121,7 @@ Result<Joining::Right> Joining::right_of_certificate(const Asked& asked) const {
                .expired_key = has_expired ? facts.front().key : ""};
 }
 
-net::Task<Joining::Right> Joining::right_of(const Asked& asked, std::string address) {
+net::Task<Joining::Right> Joining::right_of(const api::AgentJoin& asked, std::string address) {
   if (!asked.certificate.empty()) co_return right_of_certificate(asked);
   const std::string what = asked.token.empty() ? std::string(kSharedSecret) : asked.token;
   if (const auto wait = guesses_.wait(address, what, system_clock().monotonic()); wait > wait.zero())
@@ -151,11 +152,11 @@ net::Task<Joining::Right> Joining::right_of(const Asked& asked, std::string addr
   co_return fail(Code::kDenied, "{}", right.error().detail);
 }
 
-// ---- what he gets ----
+// ---- what the agent gets ----
 
 /// Never a node's address, even if the agent shares a host with it: clients such as Docker check nothing but the
 /// address.
-std::vector<std::string> Joining::addresses_for(const Asked& asked, const std::string& source) const {
+std::vector<std::string> Joining::addresses_for(const api::AgentJoin& asked, const std::string& source) const {
   std::vector<std::string> taken = node_addresses_ ? node_addresses_() : std::vector<std::string>();
   if (const auto own = net::read_certificates(certificates_->files().certificate))
     std::ranges::copy(own->front().hosts, std::back_inserter(taken));
@@ -195,7 +196,8 @@ net::Task<void> Joining::settle(const Right& right, const std::string& key, Wall
   co_return co_await names_.take(right.label, {.key = key, .until = until}, seen.revision);
 }
 
-net::Task<Joining::Joined> Joining::in_turn(Asked asked, std::string address) {
+net::Task<api::AgentCertificate> Joining::in_turn(api::AgentJoin asked, std::string address,
+                                                  std::shared_ptr<http::AuditEntry> audit) {
   // All at once they would only take each other's turn at the token's row.
   KR_CO_TRY(const auto turn, co_await turns_.acquire(kTurnMax));
   KR_CO_TRY(const std::string key, net::key_of_request(asked.request));
@@ -215,20 +217,21 @@ net::Task<Joining::Joined> Joining::in_turn(Asked asked, std::string address) {
   if (certificates_->trust().is_revoked(facts))
     co_return fail(Code::kDenied,
                    "the agent's key or the agent CA was revoked; empty the agent's tls.dir and enroll again");
-  if (asked.audit) {
-    asked.audit->note("who", "agent:" + right.label);
-    asked.audit->note("by", right.by);
-    asked.audit->note("key", key);
-    KR_CO_CHECK(co_await asked.audit->begin());
+  if (audit) {
+    audit->note("who", "agent:" + right.label);
+    audit->note("by", right.by);
+    audit->note("key", key);
+    KR_CO_CHECK(co_await audit->begin());
   }
   KR_CO_CHECK(co_await settle(right, key, facts.front().until));
   log::info("agents.joined", "agent={} address={} by=\"{}\"", right.label, address, right.by);
-  co_return Joined{.certificate = certificate, .authorities = authorities(), .proof = right.proof};
+  co_return api::AgentCertificate{.certificate = certificate, .authorities = authorities(), .proof = right.proof};
 }
 
-net::Task<Joining::Joined> Joining::join(Asked asked, std::string address) {
+net::Task<api::AgentCertificate> Joining::join(api::AgentJoin asked, std::string address,
+                                               std::shared_ptr<http::AuditEntry> audit) {
   KR_CO_CHECK(authority());
-  co_return co_await net::on(loop_, in_turn(std::move(asked), without_zone(std::move(address))));
+  co_return co_await net::on(loop_, in_turn(std::move(asked), without_zone(std::move(address)), std::move(audit)));
 }
 
 void Joining::observe(const net::PeerCertificate& certificate) {

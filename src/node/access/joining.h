@@ -1,7 +1,6 @@
 #pragma once
-// Agents that ask for their certificate themselves: who may have one, and the one he gets. It names the host that he
-// says to be and the address that he comes from, and is signed by the authority for agents that lies in this node's
-// tls.dir. Threads: any loop.
+// Decides which agents may enroll, and issues their certificates. A certificate names the agent's host and addresses,
+// and is signed by the CA for agents in this node's tls.dir. Threads: any loop.
 
 #include <functional>
 #include <map>
@@ -10,6 +9,7 @@
 #include <string>
 
 #include "http/rules.h"
+#include "src/api/messages/join.h"
 #include "src/base/ttl_cache.h"
 #include "src/core/join_token.h"
 #include "src/net/certificates.h"
@@ -47,25 +47,10 @@ class Joining {
   Result<net::Certificates::Root> authority() const;
   std::string install_command() const { return install_command_(); }
 
-  struct Asked {
-    std::string request;                      // net::ask_for_certificate
-    std::string label;                        // the host's name
-    std::string token;                        // the id of one
-    std::string secret;                       // of the token
-    std::string proof;                        // or instead: of the secret that all share
-    std::string certificate;                  // or instead: that the agent has had, in PEM with its chain
-    std::string signature;                    // by its key, of the request
-    std::vector<std::string> addresses = {};  // at which the agent serves, besides the one it connects from
-    std::shared_ptr<http::AuditEntry> audit = nullptr;
-  };
-  struct Joined {
-    std::string certificate;  // with its chain
-    std::string authorities;  // that the agent is to trust
-    std::string proof;        // that this node knows the shared secret; "" where nobody asks
-  };
   /// Repeating it with the same key is harmless, and costs a token nothing. kDenied, kInvalidArgument: it would be in
   /// vain. kUnsupported: another node may do it. kOverloaded, kUnavailable: later.
-  net::Task<Joined> join(Asked asked, std::string address);
+  net::Task<api::AgentCertificate> join(api::AgentJoin asked, std::string address,
+                                        std::shared_ptr<http::AuditEntry> audit = nullptr);
 
   /// The trusted CAs in PEM, and the fingerprint of the agent CA ("" without one). Agents renew when either changes.
   std::string authorities() const;
@@ -90,12 +75,13 @@ class Joining {
     bool replaces = false;         // another host that has the name
     std::string expired_key = {};  // of an expired certificate that is being renewed
   };
-  net::Task<Joined> in_turn(Asked asked, std::string address);
-  net::Task<Right> right_of(const Asked& asked, std::string address);
-  Result<Right> right_of_certificate(const Asked& asked) const;
+  net::Task<api::AgentCertificate> in_turn(api::AgentJoin asked, std::string address,
+                                           std::shared_ptr<http::AuditEntry> audit);
+  net::Task<Right> right_of(const api::AgentJoin& asked, std::string address);
+  Result<Right> right_of_certificate(const api::AgentJoin& asked) const;
   net::Task<void> settle(const Right& right, const std::string& key, WallTime until);
   Result<net::TlsFiles> agents_authority() const;
-  std::vector<std::string> addresses_for(const Asked& asked, const std::string& source) const;
+  std::vector<std::string> addresses_for(const api::AgentJoin& asked, const std::string& source) const;
   net::Task<void> reserve(std::string name, AgentNames::Holder holder);
 
   const std::string folder_;

@@ -30,13 +30,6 @@ void choose_holders(std::vector<PeerInfo>& holders, const Handout& handout) {
 
 }  // namespace
 
-Result<Policy> parse_policy(std::string_view text) {
-  if (text == "default") return Policy::kDefault;
-  if (text == "completeness") return Policy::kCompleteness;
-  return fail(Code::kInvalidArgument, "invalid peerhandoutpolicy.priority '{}': expected default or completeness",
-              text);
-}
-
 std::size_t sample_size(Zone asker, std::size_t limit) { return asker.is_known() ? 3 * limit : limit; }
 
 void keep_near(std::vector<PeerInfo>& agents, Zone asker, std::size_t limit) {

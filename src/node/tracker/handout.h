@@ -15,7 +15,6 @@ namespace kraken::tracker {
 
 /// stock's peerhandoutpolicy.priority.
 enum class Policy : std::uint8_t { kDefault, kCompleteness };
-Result<Policy> parse_policy(std::string_view text);
 
 /// How many agents to draw for `keep_near`, so that enough of them are in the asker's zone.
 std::size_t sample_size(Zone asker, std::size_t limit);

@@ -4,6 +4,7 @@
 
 #include <map>
 
+#include "src/core/base64.h"
 #include "src/core/digest.h"
 #include "src/net/file_pool.h"
 #include "src/net/issue.h"
@@ -40,7 +41,7 @@ class JoiningTest : public ::testing::Test {
                                .replaces = replaces})));
   }
   static net::PemFile new_key() { return {.path = "key", .text = net::make_key().value()}; }
-  static Joining::Asked ask(const net::PemFile& key, const std::string& label) {
+  static api::AgentJoin ask(const net::PemFile& key, const std::string& label) {
     return {.request = net::ask_for_certificate(key).value(),
             .label = label,
             .token = kId,
@@ -49,19 +50,19 @@ class JoiningTest : public ::testing::Test {
             .certificate = {},
             .signature = {}};
   }
-  Result<Joining::Joined> join(Joining::Asked asked, const std::string& address = "10.0.0.11") {
+  Result<api::AgentCertificate> join(api::AgentJoin asked, const std::string& address = "10.0.0.11") {
     return wait(joining_.join(std::move(asked), address));
   }
   /// "" or why not.
-  std::string outcome(Joining::Asked asked, const std::string& address = "10.0.0.11") {
+  std::string outcome(api::AgentJoin asked, const std::string& address = "10.0.0.11") {
     const auto joined = join(std::move(asked), address);
     return joined ? "" : joined.error().to_string();
   }
   std::uint32_t uses_left() { return wait(joining_.tokens().list()).value().at(0).uses; }
-  static net::CertificateFacts facts_of(const Joining::Joined& joined) {
+  static net::CertificateFacts facts_of(const api::AgentCertificate& joined) {
     return net::read_certificates({.path = "it", .text = joined.certificate}).value().front();
   }
-  static Joining::Asked renewal(const net::TlsFiles& own) {
+  static api::AgentJoin renewal(const net::TlsFiles& own) {
     const std::string request = net::ask_for_certificate(own.key).value();
     return {.request = request,
             .label = "not looked at",
@@ -69,7 +70,7 @@ class JoiningTest : public ::testing::Test {
             .secret = {},
             .proof = {},
             .certificate = own.certificate.text,
-            .signature = net::sign(own, request).value()};
+            .signature = base64(net::sign(own, request).value())};
   }
 
   const kraken::test::TemporaryFolder folder_;
@@ -110,7 +111,7 @@ TEST_F(JoiningTest, ATokenGivesACertificateForTheHostAndWhereItComesFrom) {
 
 TEST_F(JoiningTest, ACertificateNeverHasANodesNameOrAddress) {
   add_token(1);
-  Joining::Asked asked = ask(new_key(), "kraken");
+  api::AgentJoin asked = ask(new_key(), "kraken");
   asked.addresses = {"192.0.2.7", "::ffff:127.0.0.1", "kraken", "0.0.0.0", "192.0.2.8,DNS:kraken"};
   const auto joined = join(asked, "127.0.0.1").value();
   EXPECT_THAT(facts_of(joined).hosts, ::testing::ElementsAre("kraken-agent", "192.0.2.7"));
@@ -149,9 +150,9 @@ TEST_F(JoiningTest, ANameBelongsToOneHostWhileItsCertificateLives) {
 
 TEST_F(JoiningTest, WrongSecretsAreSlowed) {
   add_token(5);
-  Joining::Asked wrong = ask(new_key(), "app1");
+  api::AgentJoin wrong = ask(new_key(), "app1");
   wrong.secret.back() = '6';
-  const Joining::Asked right = ask(new_key(), "app1");
+  const api::AgentJoin right = ask(new_key(), "app1");
   for (int i = 0; i < 5; ++i) EXPECT_THAT(outcome(wrong), HasSubstr("denied: unknown join token"));
   EXPECT_THAT(outcome(wrong), HasSubstr("too many failed enrollment attempts"));
   EXPECT_THAT(outcome(right), HasSubstr("too many failed enrollment attempts"));
@@ -181,7 +182,7 @@ TEST_F(JoiningTest, AnAgentGoesOnByTheCertificateThatItHas) {
   EXPECT_THAT(outcome(renewal(authority_.sign("client", {}))), HasSubstr("is not an agent of this cluster"));
   net::test::Authority elsewhere(folder_.path(), "elsewhere");
   EXPECT_THAT(outcome(renewal(elsewhere.sign("agent", {}))), HasSubstr("not trusted"));
-  Joining::Asked stolen = renewal(own);
+  api::AgentJoin stolen = renewal(own);
   stolen.request = net::ask_for_certificate(new_key()).value();
   EXPECT_THAT(outcome(stolen), HasSubstr("the signature does not match the attached certificate"));
   // Somebody else has been given the name since.
@@ -194,12 +195,12 @@ TEST_F(JoiningTest, TheSharedSecretIsShownByBothSidesAndToldByNone) {
   const SharedSecret shared(kShared);
   const std::string root = joining_.authority().value().fingerprint;
   const auto by_secret = [&](const SharedSecret& secret, const std::string& authority) {
-    Joining::Asked asked = ask(new_key(), "app1");
+    api::AgentJoin asked = ask(new_key(), "app1");
     asked.token = asked.secret = "";
     asked.proof = secret.proof(SharedSecret::Side::kAgent, authority, asked.request);
     return asked;
   };
-  const Joining::Asked asked = by_secret(shared, root);
+  const api::AgentJoin asked = by_secret(shared, root);
   const auto joined = join(asked);
   ASSERT_TRUE(joined) << joined.error().detail;
   EXPECT_EQ(joined->proof, shared.proof(SharedSecret::Side::kNode, root, asked.request));
