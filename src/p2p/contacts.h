@@ -22,7 +22,7 @@ class Contacts {
  public:
   /// How long connections stay idle. The accepting side waits longer, so that it is the dialler who closes.
   static constexpr Duration kIdleMax = std::chrono::seconds(60);
-  /// The same for the few that were used last, so that the next pull needs no TLS handshakes.
+  /// The few that were used last stay idle for longer, so that the next pull needs no TLS handshakes.
   static constexpr Duration kFewIdleMax = std::chrono::minutes(30);
 
   struct Idle {

@@ -46,7 +46,7 @@ class Download {
   virtual net::Task<std::vector<ByteRange>> want(std::vector<ByteRange> ranges, bool may_use_nodes) = 0;
   /// Exactly these bytes, within the ingress limits. They are not stored.
   virtual net::Task<std::string> read_from_node(ByteRange range) = 0;
-  /// The same for a few bytes, which no limit delays. Another `attempt` begins with another node.
+  /// Reads a few bytes from a node, and no limit delays them. Another `attempt` begins with another node.
   virtual net::Task<std::string> peek(ByteRange range, std::size_t attempt) = 0;
   /// How many verified bytes from `offset` on may be handed out now, at least one; 0 only at the end of the blob.
   /// Fails with the download's error, or kDeadlineExceeded if nothing came within `timeout`.

@@ -16,14 +16,14 @@ class SecretReviewer {
   net::Task<access::SecretVerdict> review(access::SecretReview request, std::string address);
 
  private:
-  struct Known {
+  struct DatedVerdict {
     access::SecretVerdict verdict;
     WallTime given;
   };
 
   Cluster& cluster_;
   std::string salt_;  // keeps the keys of known_ from being password hashes
-  TtlCache<Known> known_{10'000};
+  TtlCache<DatedVerdict> known_{10'000};
   access::Guesses guesses_;  // against known_
 };
 

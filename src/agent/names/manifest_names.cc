@@ -86,7 +86,7 @@ void ManifestNames::add_children(const Repository& repository, const Digest& dig
 void ManifestNames::learn(const std::string& name, std::string type, MonotonicTime confirmed) {
   std::scoped_lock lock(mutex_);
   if (known_.size() >= kMax && !known_.contains(name)) known_.erase(known_.begin());
-  Known& known = known_[name];
+  NameRecord& known = known_[name];
   known.confirmed = std::max(known.confirmed, confirmed);
   if (type.empty()) return;
   known.type = std::move(type);

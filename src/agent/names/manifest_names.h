@@ -35,7 +35,7 @@ class ManifestNames {
  private:
   static constexpr std::size_t kMax = 10'000;
 
-  struct Known {
+  struct NameRecord {
     std::string type;  // "": not asked for
     MonotonicTime confirmed{};
     std::optional<MonotonicTime> reported;  // when a node last heard of this manifest itself
@@ -45,7 +45,7 @@ class ManifestNames {
   Cluster& cluster_;
   NamedBlobs& blobs_;
   std::mutex mutex_;
-  std::map<std::string, Known> known_;  // by repository@digest; at most kMax
+  std::map<std::string, NameRecord> known_;  // by repository@digest; at most kMax
 };
 
 }  // namespace kraken::agent

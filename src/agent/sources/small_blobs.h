@@ -29,7 +29,7 @@ class SmallBlobs {
   net::Task<Bytes> fetch(std::string ns, Digest digest, std::uint64_t bytes_max, Sums metainfo);
   /// One that came with another answer, and was checked against its digest: as if it had just been fetched.
   void take(const Digest& digest, std::string content, Sums metainfo = nullptr);
-  /// The same for one of many: waits for the download limit, and until it is in the cache.
+  /// Takes one blob of a bundle. It waits for the download limit, and until the blob is in the cache.
   net::Task<void> store(std::string content, Sums metainfo);
   /// One that is being written, or null. Asked before the cache, so that one which has just been written is found
   /// there.

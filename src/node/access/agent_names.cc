@@ -37,11 +37,11 @@ Result<NameHolder> from_setting(std::string_view text, std::type_identity<NameHo
   return NameHolder{.key = row->key, .until = WallTime(seconds(row->until))};
 }
 
-net::Task<AgentNames::Seen> AgentNames::look(std::string name, WallTime now) {
+net::Task<AgentNames::Reservation> AgentNames::look(std::string name, WallTime now) {
   KR_CO_TRY(const Setting row, co_await settings_.get(row_of(name)));
   const auto holder = kAgentNames.value_of(row);
-  co_return Seen{.holder = holder && holder->until > now ? std::optional(*holder) : std::nullopt,
-                 .revision = row.revision};
+  co_return Reservation{.holder = holder && holder->until > now ? std::optional(*holder) : std::nullopt,
+                        .revision = row.revision};
 }
 
 net::Task<void> AgentNames::take(std::string name, Holder holder, std::uint64_t revision) {

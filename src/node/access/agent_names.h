@@ -23,11 +23,11 @@ class AgentNames {
   static auto row_of(const std::string& name) { return metadata::kAgentNames.of(name + "/"); }
 
   using Holder = NameHolder;
-  struct Seen {
+  struct Reservation {
     std::optional<Holder> holder;  // none that lives
     std::uint64_t revision = 0;    // of what was read
   };
-  net::Task<Seen> look(std::string name, WallTime now);
+  net::Task<Reservation> look(std::string name, WallTime now);
   /// kConflict: another host came first since `look`.
   net::Task<void> take(std::string name, Holder holder, std::uint64_t revision);
   /// Revokes the certificate of a holder that is being replaced.

@@ -177,7 +177,7 @@ std::vector<std::string> Joining::addresses_for(const api::AgentJoin& asked, con
 /// Takes the name, and a use of the token. The use goes first: one may be lost, but none is taken twice.
 net::Task<void> Joining::settle(const Right& right, const std::string& key, WallTime until) {
   const WallTime now = system_clock().wall();
-  KR_CO_TRY(const AgentNames::Seen seen,
+  KR_CO_TRY(const AgentNames::Reservation seen,
             co_await names_.look(right.label, right.expired_key.empty() ? now : now - grace_));
   // The revocation of a replaced key expires with its certificate, so only the last holder of a name may return.
   if (!right.expired_key.empty() && (!seen.holder || seen.holder->key != right.expired_key))
@@ -247,7 +247,7 @@ void Joining::observe(const net::PeerCertificate& certificate) {
 
 net::Task<void> Joining::reserve(std::string name, AgentNames::Holder holder) {
   const WallTime now = system_clock().wall();
-  KR_CO_TRY(const AgentNames::Seen seen, co_await names_.look(name, now));
+  KR_CO_TRY(const AgentNames::Reservation seen, co_await names_.look(name, now));
   if (!seen.holder) KR_CO_CHECK(co_await names_.take(std::move(name), holder, seen.revision));
   reserved_.add(holder.key, true, seen.holder.value_or(holder).until, now);
   co_return Result<>{};

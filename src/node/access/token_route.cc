@@ -23,15 +23,15 @@ std::string text_of(WallTime time) {
   return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%SZ", &parts)};
 }
 
-struct Asked {
+struct TokenForm {
   std::string login;  // "user:password" of a form
   std::vector<std::string> scopes;
   bool wants_refresh_token = false;
 };
 
 /// GET has it in the query, POST in a form (docker's "OAuth2" tokens). kUnsupported: an unknown grant type.
-Result<Asked> asked_in(std::string_view form, bool is_form) {
-  Asked asked;
+Result<TokenForm> asked_in(std::string_view form, bool is_form) {
+  TokenForm asked;
   std::string grant;
   std::string user;
   std::string password;

@@ -90,7 +90,7 @@ class Store {
   /// The reads below do this themselves. Call it for what is only about the content, such as its metainfo or a tag that
   /// names it. kDenied, with the reason.
   Result<Checked> check(Permit permit, const Digest& digest) const;
-  /// The same for a push or a mount.
+  /// Refuses a push or a mount of a blocked digest.
   Result<> check_push(const Digest& digest) const { return check_digest(digest); }
   /// False if no check can fail, so that a name need not be resolved for one.
   bool refuses_any() const { return !blocks_.empty(); }

@@ -14,26 +14,26 @@
 
 namespace kraken::registry {
 
-struct Asked {
+struct PathReader {
   const http::Exchange& exchange;
   http::Answer refusal = {};
 };
 
 /// The capture `index` of the path; nullopt: the answer was put into `refusal`.
 template <class Part>
-std::optional<Part> parse(Asked& asked, std::size_t index);
+std::optional<Part> parse(PathReader& asked, std::size_t index);
 template <>
-std::optional<Repository> parse(Asked& asked, std::size_t index);
+std::optional<Repository> parse(PathReader& asked, std::size_t index);
 template <>
-std::optional<Digest> parse(Asked& asked, std::size_t index);
+std::optional<Digest> parse(PathReader& asked, std::size_t index);
 template <>
-std::optional<DigestName> parse(Asked& asked, std::size_t index);
+std::optional<DigestName> parse(PathReader& asked, std::size_t index);
 template <>
-std::optional<Reference> parse(Asked& asked, std::size_t index);
+std::optional<Reference> parse(PathReader& asked, std::size_t index);
 template <>
-std::optional<NamedReference> parse(Asked& asked, std::size_t index);
+std::optional<NamedReference> parse(PathReader& asked, std::size_t index);
 template <>
-std::optional<UploadId> parse(Asked& asked, std::size_t index);
+std::optional<UploadId> parse(PathReader& asked, std::size_t index);
 
 /// The second capture, where it is a SHA-512.
 std::optional<DigestName> sha512_in(const http::Exchange& exchange);
@@ -46,7 +46,7 @@ using Endpoint = net::Task<> (Handlers::*)(http::Exchange&, Parts...);
 template <class... Parts, std::size_t... index>
 net::Task<> call(Handlers& handlers, Endpoint<Parts...> endpoint, http::Exchange& exchange,
                  std::index_sequence<index...>) {
-  Asked asked{exchange};
+  PathReader asked{exchange};
   std::tuple<std::optional<Parts>...> parts;
   const bool parsed = ((std::get<index>(parts) = parse<Parts>(asked, index)).has_value() && ...);
   if (!parsed) return send(exchange, std::move(asked.refusal));

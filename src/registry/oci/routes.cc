@@ -75,29 +75,29 @@ std::optional<NamedReference> parse_reference(const std::string& text, http::Ans
 }
 
 template <>
-std::optional<Repository> parse(Asked& asked, std::size_t /*index*/) {
+std::optional<Repository> parse(PathReader& asked, std::size_t /*index*/) {
   return parse_name(asked.exchange.request().repository, asked.refusal);
 }
 
 template <>
-std::optional<DigestName> parse(Asked& asked, std::size_t index) {
+std::optional<DigestName> parse(PathReader& asked, std::size_t index) {
   return parse_digest(asked.exchange.param(index), asked.refusal);
 }
 
 template <>
-std::optional<Digest> parse(Asked& asked, std::size_t index) {
+std::optional<Digest> parse(PathReader& asked, std::size_t index) {
   if (const auto& content = asked.exchange.request().content) return content;
   const auto name = parse<DigestName>(asked, index);
   return name ? std::optional(name->key()) : std::nullopt;
 }
 
 template <>
-std::optional<NamedReference> parse(Asked& asked, std::size_t index) {
+std::optional<NamedReference> parse(PathReader& asked, std::size_t index) {
   return parse_reference(asked.exchange.param(index), asked.refusal);
 }
 
 template <>
-std::optional<Reference> parse(Asked& asked, std::size_t index) {
+std::optional<Reference> parse(PathReader& asked, std::size_t index) {
   if (const auto& content = asked.exchange.request().content) return Reference(*content);
   const std::string& text = asked.exchange.param(index);
   auto reference = parse_reference(text, asked.refusal);

@@ -178,7 +178,7 @@ net::Task<bool> Handlers::answered_elsewhere(http::Exchange& exchange, UploadId 
 }
 
 template <>
-std::optional<UploadId> parse(Asked& asked, std::size_t index) {
+std::optional<UploadId> parse(PathReader& asked, std::size_t index) {
   if (const auto id = UploadId::parse(asked.exchange.param(index))) return *id;
   asked.refusal = upload_unknown(asked.exchange.param(index));
   return std::nullopt;
