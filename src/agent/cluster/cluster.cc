@@ -246,7 +246,9 @@ net::Task<std::optional<Repository>> Cluster::mirror_of(std::string host, Reposi
 net::Task<hub::Import> Cluster::poll(hub::ImportRequest request) {
   const std::size_t key = key_of(request.name.str());
   auto outcome = co_await requests_.call(hub::poll_call(std::move(request)), {.key = key}, "import");
-  co_return hub::polled(std::move(outcome));
+  if (!outcome && outcome.error().code == Code::kNotFound)  // Uber Kraken's build-index lacks the route.
+    co_return fail(Code::kUnsupported, "the server does not report imports");
+  co_return outcome;
 }
 
 net::Task<std::string> Cluster::hub_description(QualifiedTag name) {

@@ -18,8 +18,8 @@ bool starts_with_escape(std::string_view text) {
 
 Subject Subject::parse(std::string_view text) {
   Subject subject;
-  for (const auto word : std::views::split(text, ' '))
-    (subject.name.empty() ? subject.name : subject.groups.emplace_back()) = std::string_view(word);
+  for (const std::string_view word : split(text, ' '))
+    (subject.name.empty() ? subject.name : subject.groups.emplace_back()) = word;
   return subject;
 }
 

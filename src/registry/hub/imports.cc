@@ -45,10 +45,4 @@ api::Call<Import> poll_call(ImportRequest request) {
       {std::move(request.name), std::move(request.spelling), {request.takes_reference}});
 }
 
-Result<Import> polled(Result<Import> outcome) {
-  if (!outcome && outcome.error().code == Code::kNotFound)
-    return fail(Code::kUnsupported, "the server does not report imports");
-  return outcome;
-}
-
 }  // namespace kraken::hub

@@ -40,7 +40,5 @@ class Imports {
 /// Serves them to agents and other nodes. `imports` outlives the server.
 void add_imports_routes(http::Router& router, Imports& imports);
 api::Call<Import> poll_call(ImportRequest request);
-/// Takes the outcome of that call. kUnsupported: the server lacks the route, as Uber Kraken's build-index does.
-Result<Import> polled(Result<Import> outcome);
 
 }  // namespace kraken::hub
