@@ -9,6 +9,12 @@ namespace {
 
 constexpr std::size_t kPollsPerSecond = 200;  // that a node's agents send together
 
+/// Agents also report to nodes that are leaving the ring.
+template <class T>
+net::Task<peers::Responses<T>> call_everybody(const peers::Nodes& nodes, api::Call<T> request, T own) {
+  return nodes.call_all(std::move(request), peers::ready(std::move(own)), {.with_leaving = true});
+}
+
 }  // namespace
 
 NodeAgents Fleet::local_agents() const {
@@ -18,9 +24,7 @@ NodeAgents Fleet::local_agents() const {
 }
 
 net::Task<Roster> Fleet::list_agents() {
-  const peers::Broadcast everybody{.with_leaving = true};
-  KR_CO_TRY(auto responses,
-            co_await nodes_.call_all(api::kPreheat.node_agents(), peers::ready(local_agents()), everybody));
+  KR_CO_TRY(auto responses, co_await call_everybody(nodes_, api::kPreheat.node_agents(), local_agents()));
   Roster roster;
   for (NodeAgents& node : responses.values) {
     if (node.just_started) roster.is_complete = false;
@@ -64,8 +68,8 @@ NodeProgress Fleet::local_progress(const std::string& id) const {
 
 net::Task<> Fleet::collect(std::string id, Sightings& sightings) {
   const MonotonicTime now = system_clock().monotonic();
-  KR_CO_TRY(const auto responses,
-            co_await nodes_.call_all(api::kPreheat.node_progress({id}), peers::ready(local_progress(id))));
+  auto request = api::kPreheat.node_progress({id});
+  KR_CO_TRY(const auto responses, co_await call_everybody(nodes_, std::move(request), local_progress(id)));
   // The agents of a node that has failed turn to another one.
   for (const NodeProgress& node : responses.values) {
     for (const auto& [target, aged] : node.by_target) {
@@ -87,14 +91,17 @@ Work Fleet::exchange(const std::vector<Job>& jobs, Report report,
   for (const Job& job : in_turns(jobs)) {
     if (!job.agents) continue;
     const std::string& target = job.agents->contains(long_name) ? long_name : report.name;
-    if (!job.agents->contains(target)) continue;
+    const bool is_target = job.agents->contains(target);
+    if (!is_target && job.open_patterns.empty()) continue;
+    // An agent that the job may yet get is told to wait. It then keeps polling, and needs no further heartbeat.
+    const bool is_ready = is_target && job.summary.on_nodes;
     Progress progress = std::move(report.jobs[job.id]);
     if (may_pull(job.repository)) {
-      work.jobs.push_back(
-          {job.id, job.repository, job.digest, job.platform, job.summary.on_nodes, job.include, job.unpack});
+      work.jobs.push_back({job.id, job.repository, job.digest, job.platform, is_ready, job.include, job.unpack});
     } else {
       progress = {.finished = true, .error = "the agent has no pull permission on the repository"};
     }
+    if (!is_target) continue;
     progress.error = progress.error.substr(0, kErrorBytesMax);
     const std::scoped_lock lock(mutex_);
     sightings_[job.id][target] = {std::move(progress), system_clock().monotonic()};

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <ranges>
-#include <sstream>
 
 #include "src/base/json_fields.h"
 #include "src/base/rng.h"
 #include "src/base/shares.h"
+#include "src/base/text.h"
 #include "src/node/metadata/settings.h"
 
 namespace kraken {
@@ -31,10 +31,8 @@ bool lacks_agents(const Job& job) { return job.is_active() && !job.agents; }
 
 Targets agents_in(const std::vector<Setting>& parts) {
   Targets agents;
-  for (const Setting& part : parts) {
-    std::istringstream lines(part.text);
-    for (std::string line; std::getline(lines, line);) agents.insert(line);
-  }
+  for (const Setting& part : parts)
+    for (const std::string_view line : split(trim_end(part.text, "\n"), '\n')) agents.emplace(line);
   return agents;
 }
 

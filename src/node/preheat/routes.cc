@@ -3,7 +3,6 @@
 #include <fmt/chrono.h>
 
 #include <algorithm>
-#include <sstream>
 
 #include "http/request_info.h"
 #include "http/rules.h"
@@ -12,6 +11,7 @@
 #include "src/api/uber.h"
 #include "src/base/json_fields.h"
 #include "src/base/log.h"
+#include "src/base/text.h"
 #include "src/core/json_shape.h"
 #include "src/net/deadline.h"
 #include "src/node/preheat/coordinator.h"
@@ -180,9 +180,7 @@ net::Task<api::PreheatJob> cancel_job(Service& service, const RequestHead& head,
 }
 
 Work hand_out_work(Service& service, const RequestHead& head, Report report) {
-  const auto may_pull = [&](const std::string& repository) {
-    return !head.permits || head.permits(http::Verb::kPull, repository);
-  };
+  const auto may_pull = [&](const std::string& repository) { return may(head, http::Verb::kPull, repository); };
   return service.fleet->exchange(*service.jobs->local(), std::move(report), may_pull);
 }
 
@@ -207,9 +205,10 @@ net::Task<> take_notification(bool unpacks, Service& service, Exchange& exchange
   const json envelope = json::parse(body, nullptr, false);
   if (!envelope.is_object()) co_return fail(Code::kInvalidArgument, "decode body: not a JSON object");
   std::vector<std::string> agents;
-  std::istringstream list(head.params.empty() ? "" : head.params.front());
-  for (std::string selector; std::getline(list, selector, ',');) agents.push_back(selector);
-  KR_CO_CHECK(co_await service.fleet->select(agents));  // a wrong endpoint is the sender's to fix
+  if (!head.params.empty())
+    for (const std::string_view selector : split(head.params.front(), ',')) agents.emplace_back(selector);
+  if (!agents.empty() && agents.back().empty()) agents.pop_back();  // after a trailing comma
+  KR_CO_CHECK(co_await service.fleet->select(agents));              // a wrong endpoint is the sender's to fix
 
   for (const json& event : member(envelope, "events")) {
     const json& target = member(event, "target");

@@ -133,6 +133,31 @@ TEST_F(PreheatFleet, TheNewestReportOfAnAgentCounts) {
   EXPECT_TRUE(sightings.at("web-2").progress.finished);
 }
 
+TEST_F(PreheatFleet, AnAgentOfALeavingNodeIsSelectedAndItsProgressCounts) {
+  nodes_.ring.at(1).leaves = true;
+  EXPECT_EQ(*start("all").agents, Targets{"web-1"});
+  nodes_.bodies["a"] = R"({"web-1": [0, {"finished": true}]})";
+  Sightings sightings;
+  ASSERT_TRUE(run(fleet_.collect("id", sightings)));
+  EXPECT_TRUE(sightings.contains("web-1"));
+}
+
+TEST_F(PreheatFleet, AnAgentThatAJobMayYetGetKeepsPolling) {
+  Job job = start("web-*");
+  job.summary.on_nodes = true;
+  const auto work_of = [&](const std::string& agent) {
+    const Report report{.name = agent, .address = "127.0.0.2", .jobs = {}};
+    return fleet_.exchange({job}, report, [](const std::string&) { return true; }).jobs;
+  };
+  EXPECT_FALSE(work_of("web-2").at(0).ready);
+  EXPECT_TRUE(fleet_.local_progress(job.id).by_target.empty());
+
+  job.agents = std::make_shared<Targets>(Targets{"web-1", "web-2"});
+  job.set_open_patterns({});
+  EXPECT_TRUE(work_of("web-2").at(0).ready);
+  EXPECT_TRUE(work_of("db-1").empty());
+}
+
 TEST_F(PreheatFleet, AnAgentGetsOnlyItsJobsAndFailsThoseThatItMayNotPull) {
   std::vector<Job> all;
   for (const char* name : {"open", "secret", "elsewhere"}) {
