@@ -40,13 +40,15 @@ net::Task<> UsageReporter::survey(Usage& repository, MonotonicTime deadline) {
   metadata::Client& metadata = service_.deps.metadata;
   KR_CO_TRY(const Repository name, Repository::parse(repository.name));
   const WallTime began = system_clock().wall();
-  if (const auto known = untagged_.find(repository.name, began)) {
+  // A push or a delete of a manifest changes the key.
+  const std::string key = fmt::format("{} {} {}", repository.name, repository.manifests, repository.stored_bytes);
+  if (const auto known = untagged_.find(key, began)) {
     repository.untagged_bytes = *known;
   } else {
     KR_CO_TRY(repository.untagged_bytes, co_await tasks::untagged_bytes(metadata, name, deadline));
     // Any user can ask, so a long scan is reused.
     if (const WallTime now = system_clock().wall(); now - began > std::chrono::milliseconds(500))
-      untagged_.add(repository.name, repository.untagged_bytes, now + 20 * (now - began), now);
+      untagged_.add(key, repository.untagged_bytes, now + 20 * (now - began), now);
   }
   if (repository.cached_manifests == 0) repository.cached_bytes = 0;
   if (repository.cached_bytes || system_clock().monotonic() > deadline) co_return Result<>();

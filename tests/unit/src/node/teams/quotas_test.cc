@@ -1,10 +1,14 @@
 #include "src/node/teams/quotas.h"
 
+#include "src/net/loop.h"
+#include "src/net/manual_clock.h"
 #include "src/node/catalog/undelete.h"
 #include "src/node/metadata/client_ask.h"
 #include "src/node/teams/stored.h"
+#include "src/node/teams/usage_report.h"
 #include "src/node/upkeep/untagged.h"
 #include "tests/unit/src/node/catalog/manifests.h"
+#include "tests/unit/src/node/peers/scripted_nodes.h"
 
 namespace kraken::teams {
 namespace {
@@ -49,6 +53,49 @@ TEST_F(QuotasTest, AWriteThatAddsNothingSucceeds) {
   EXPECT_TRUE(push_image("a", {tag("prod")}));
   EXPECT_EQ(stored(), 3U);
   EXPECT_EQ(garbage()["team/a"], 3U) << "the refused image holds no references";
+}
+
+/// Each read takes so long that the reporter keeps the result of a scan.
+struct SlowReads final : metadata::Port {
+  explicit SlowReads(metadata::Port& port) : inner(port) {}
+  net::Task<std::string> propose(metadata::ShardId shard, std::string command, Duration deadline) override {
+    return inner.propose(shard, std::move(command), deadline);
+  }
+  net::Task<std::string> query(metadata::ShardId shard, std::string question, metadata::Read how,
+                               Duration deadline) override {
+    KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(150)));
+    co_return co_await inner.query(shard, std::move(question), how, deadline);
+  }
+  net::Task<metadata::StaleAnswer> query_stale(metadata::ShardId shard, std::string question,
+                                               Duration deadline) override {
+    return inner.query_stale(shard, std::move(question), deadline);
+  }
+  metadata::Port& inner;
+};
+
+TEST_F(QuotasTest, ASlowScanIsReusedOnlyUntilManifestsAreDeleted) {
+  limit(100);
+  ASSERT_TRUE(push_image("a", {tag()}) && push_image("b"));
+  net::ManualClock clock;
+  net::Loop loop;
+  SlowReads slow(port_);
+  metadata::Client client(slow, port_.shards(), port_.blocks);
+  metadata::SettingsFollower followed;
+  peers::test::ScriptedNodes nodes;
+  Service service({client, followed, port_.blocks, nullptr, nullptr, false, {nodes, nullptr}}, port_.rows());
+  UsageReporter reporter(service, nodes);
+  const http::RequestHead head{};
+  const auto untagged = [&] {
+    const UsageReport report = clock.run(loop.executor(), reporter.report(head, "team/**")).value();
+    return report.repositories.at(0).untagged_bytes.value();
+  };
+
+  EXPECT_EQ(untagged(), 3U);
+  const Duration with_scan = clock.elapsed();
+  EXPECT_EQ(untagged(), 3U);
+  EXPECT_LT(clock.elapsed() - with_scan, with_scan);
+  ASSERT_TRUE(clock.run(loop.executor(), catalog_->delete_manifest(repository(), Digest::of(image("b")))));
+  EXPECT_EQ(untagged(), 0U);
 }
 
 TEST_F(QuotasTest, AnUndeleteIsCharged) {
