@@ -62,11 +62,11 @@ std::string PullSecrets::key_of(const std::string& upstream, const std::string& 
 }
 
 void PullSecrets::forget(const std::string& upstream, const std::string& secret) {
-  known_.add(key_of(upstream, secret), {}, clock_.wall(), clock_.wall());
+  judgements_.add(key_of(upstream, secret), {}, clock_.wall(), clock_.wall());
 }
 
 void PullSecrets::note_record(const CachedFrom& record) {
-  const auto known = known_.find(key_of(record.upstream, ""), clock_.wall());
+  const auto known = judgements_.find(key_of(record.upstream, ""), clock_.wall());
   if (record.is_private && known && known->verdict.status == 200) forget(record.upstream, "");
 }
 
@@ -94,7 +94,7 @@ bool PullSecrets::is_private(std::string_view repository) const {
   const backend::Place* const place = place_of(*name);
   if (place == nullptr) return false;
   const std::string upstream = upstream_of(*place, *name);
-  const auto known = known_.find(key_of(upstream, ""), clock_.wall());
+  const auto known = judgements_.find(key_of(upstream, ""), clock_.wall());
   if (known && known->fresh_until + 5s > clock_.wall()) return known->verdict.status != 200;  // a request in progress
   const auto record = cached_.find(repository);
   return !record || record->is_private || (!upstream.empty() && record->upstream != upstream);
@@ -111,7 +111,7 @@ net::Task<> PullSecrets::check_public(Repository repository, std::string object)
     co_return std::unexpected(Error{Code::kDenied, std::move(why), Refused::kObject});
   const backend::Place* const place = place_of(repository);
   if (place == nullptr) co_return Result<>();
-  KR_CO_TRY(const Known known,
+  KR_CO_TRY(const Judgement known,
             co_await judge_anonymous({*place, repository, upstream_of(*place, repository), safe_object(object), ""}));
   const SecretVerdict& verdict = known.verdict;
   if (verdict.status == 200) co_return Result<>();
@@ -129,7 +129,7 @@ net::Task<SecretVerdict> PullSecrets::review(access::SecretReview request) {
   const backend::Place* const place = place_of(repository);
   if (place == nullptr) co_return SecretVerdict{.outage_s = kOutageLasts / 1s};
   Question question{*place, repository, upstream_of(*place, repository), safe_object(request.object), ""};
-  KR_CO_TRY(Known known, co_await judge_anonymous(question));
+  KR_CO_TRY(Judgement known, co_await judge_anonymous(question));
   if (known.verdict.status == 200) co_return SecretVerdict{.outage_s = known.verdict.outage_s};
   if (!request.names_upstream) {
     // The client would answer a challenge with the credentials that it has for another host.
@@ -149,8 +149,8 @@ net::Task<SecretVerdict> PullSecrets::review(access::SecretReview request) {
   co_return verdict;
 }
 
-net::Task<PullSecrets::Known> PullSecrets::judge_anonymous(Question question) {
-  KR_CO_TRY(Known known, co_await judge(question));
+net::Task<PullSecrets::Judgement> PullSecrets::judge_anonymous(Question question) {
+  KR_CO_TRY(Judgement known, co_await judge(question));
   const int status = known.verdict.status;
   const bool is_refused = (status == 401 || status == 403) && known.is_certain;
   const auto record = cached_.find(question.repository.str());
@@ -163,18 +163,19 @@ net::Task<PullSecrets::Known> PullSecrets::judge_anonymous(Question question) {
   if (status == 200 || is_refused || !was_public) co_return known;
   // The upstream has not taken it back, and no secret is lent for it, so nothing private gets into it.
   known = {{.status = 200, .outage_s = kOutageLasts / 1s}, clock_.wall(), clock_.wall() + kRecheckAfter};
-  if (status == 503 || status == 429) known_.add(key_of(question.upstream, ""), known, known.fresh_until, known.given);
+  if (status == 503 || status == 429)
+    judgements_.add(key_of(question.upstream, ""), known, known.fresh_until, known.given);
   co_return known;
 }
 
-net::Task<PullSecrets::Known> PullSecrets::judge(Question question) {
+net::Task<PullSecrets::Judgement> PullSecrets::judge(Question question) {
   const backend::Place& place = question.place;
   if (!place.secret_check)
-    co_return Known{{.status = 503, .message = place.title() + ": " + place.secret_check.error().detail}, {}, {}};
+    co_return Judgement{{.status = 503, .message = place.title() + ": " + place.secret_check.error().detail}, {}, {}};
   // Only a manifest approves a secret for the repository: a registry may let it list tags or check blobs, but not pull.
   const std::string key = key_of(question.upstream, question.secret);
   const bool is_manifest = question.object.starts_with("manifests/");
-  std::optional<Known> known = known_.find(key, clock_.wall());
+  std::optional<Judgement> known = judgements_.find(key, clock_.wall());
   if (!known || known->fresh_until <= clock_.wall()) {
     const auto manifest =
         is_manifest ? std::nullopt : (co_await cached_.any_manifest(question.repository)).value_or(std::nullopt);
@@ -196,15 +197,16 @@ net::Task<PullSecrets::Known> PullSecrets::judge(Question question) {
   co_return *known;
 }
 
-net::Task<PullSecrets::Known> PullSecrets::ask(Question question, std::string key) {
-  if (const auto known = known_.find(key, clock_.wall()); known && known->fresh_until > clock_.wall()) co_return *known;
+net::Task<PullSecrets::Judgement> PullSecrets::ask(Question question, std::string key) {
+  if (const auto known = judgements_.find(key, clock_.wall()); known && known->fresh_until > clock_.wall())
+    co_return *known;
   const std::string flight = key + question.object;
   co_return co_await checks_.run(flight, ask_upstream(std::move(question), std::move(key)));
 }
 
-net::Task<PullSecrets::Known> PullSecrets::ask_upstream(Question question, std::string key) {
+net::Task<PullSecrets::Judgement> PullSecrets::ask_upstream(Question question, std::string key) {
   const auto& [place, repository, upstream, object, secret] = question;
-  auto earlier = known_.find(key, clock_.wall());
+  auto earlier = judgements_.find(key, clock_.wall());
   const auto record = cached_.find(repository.str());
   const bool has_fallback = earlier || (record && !record->is_private);
   backends_->on_upstream_request(repository.str());
@@ -214,23 +216,23 @@ net::Task<PullSecrets::Known> PullSecrets::ask_upstream(Question question, std::
   const WallTime now = clock_.wall();
   if (earlier && (!outcome || outcome->status == 429)) {
     earlier->fresh_until = now + kRecheckAfter;
-    known_.add(key, *earlier, earlier->given + kOutageLasts, now);
+    judgements_.add(key, *earlier, earlier->given + kOutageLasts, now);
     co_return *earlier;
   }
   if (!outcome)
-    co_return Known{
+    co_return Judgement{
         {.status = 503, .message = place.title() + " cannot check the pull secret: " + outcome.error().detail},
         now,
         now};
 
   const std::string message = fmt::format("{} returned HTTP {} for {} {} pull secret", place.title(), outcome->status,
                                           repository.str(), secret.empty() ? "without a" : "with this");
-  Known known{{outcome->status, outcome->challenge, message}, now, now + kApprovalLasts, outcome->is_certain};
+  Judgement known{{outcome->status, outcome->challenge, message}, now, now + kApprovalLasts, outcome->is_certain};
   // An expired token could not fetch the layers, so its client must be challenged again.
   if (const auto expiry = access::time_at(access::unverified_claims(secret), "exp"))
     known.fresh_until = std::min(known.fresh_until, *expiry);
   const bool is_kept = outcome->status == 200 || (secret.empty() && outcome->status == 401 && outcome->is_certain);
-  if (is_kept || earlier) known_.add(key, known, is_kept ? now + kOutageLasts : now, now);
+  if (is_kept || earlier) judgements_.add(key, known, is_kept ? now + kOutageLasts : now, now);
   co_return known;
 }
 

@@ -35,7 +35,7 @@ class PullSecrets {
   std::map<std::string, std::uint64_t> counts() const;
 
  private:
-  struct Known {
+  struct Judgement {
     access::SecretVerdict verdict;
     WallTime given, fresh_until;
     bool is_certain = true;  // as SecretCheck::Outcome's
@@ -52,18 +52,18 @@ class PullSecrets {
   std::string key_of(const std::string& upstream, const std::string& secret, const std::string& object = {}) const;
   void forget(const std::string& upstream, const std::string& secret);
   /// Whether it may be read without a secret. Keeps the record up to date.
-  net::Task<Known> judge_anonymous(Question question);
-  net::Task<Known> judge(Question question);
+  net::Task<Judgement> judge_anonymous(Question question);
+  net::Task<Judgement> judge(Question question);
   /// Remembers the result under `key`.
-  net::Task<Known> ask(Question question, std::string key);
-  net::Task<Known> ask_upstream(Question question, std::string key);
+  net::Task<Judgement> ask(Question question, std::string key);
+  net::Task<Judgement> ask_upstream(Question question, std::string key);
 
   const backend::Backends* const backends_;
   CachedRepositories& cached_;
   const Clock& clock_;
-  std::string salt_;  // keeps the keys of known_ from being password hashes
-  TtlCache<Known> known_{100'000};
-  net::SingleFlight<std::string, Known> checks_;
+  std::string salt_;  // keeps the keys of judgements_ from being password hashes
+  TtlCache<Judgement> judgements_{100'000};
+  net::SingleFlight<std::string, Judgement> checks_;
   std::map<std::string, metrics::Counter*> counters_;
 };
 

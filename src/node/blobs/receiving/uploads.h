@@ -106,8 +106,8 @@ class Uploads : public Component {
   /// failed may come again from its beginning: without `offset` it is taken for that.
   net::Task<std::uint64_t> append(UploadId id, std::optional<std::uint64_t> offset, std::optional<std::uint64_t> length,
                                   http::BodyReader body, Resent resent = Resent::kRefuse);
-  /// The same for the body of a request that will commit `digest`. Such a request may come again, after an answer that
-  /// got lost or an error that may pass: what it brought before is read and dropped.
+  /// Appends the body of a request that will commit `digest`. Such a request may be repeated after a lost response or a
+  /// temporary error, and the bytes that it brought before are then read and dropped.
   net::Task<void> append_last(UploadId id, DigestName digest, std::optional<std::uint64_t> offset,
                               std::optional<std::uint64_t> length, http::BodyReader body);
   /// Bytes received so far; kNotFound. Whoever is told goes on from there.

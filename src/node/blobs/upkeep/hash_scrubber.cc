@@ -150,7 +150,7 @@ net::Task<> HashScrubber::pass() {
     }
     for (const StoredFile& one : *files) {
       if (one.digest <= *position_.after) continue;
-      const auto found = co_await hash(one.digest, true, true);
+      const auto found = co_await hash(one.digest, true, Speed::kPaced);
       if (!found && found.error().code == Code::kCancelled) co_return std::unexpected(found.error());
       if (!found) skip(found.error());
       if (has_request_) co_return Result<>();
@@ -171,14 +171,15 @@ net::Task<> HashScrubber::pace(std::uint64_t bytes) {
   return net::sleep_for(std::max<Duration>(next_read_ - now, Duration::zero()));
 }
 
-net::Task<HashScrubber::Finding> HashScrubber::hash(Digest digest, bool replaces, bool is_paced) {
+net::Task<HashScrubber::Finding> HashScrubber::hash(Digest digest, bool replaces, Speed speed) {
   FileHasher hasher(store_.path_of(digest), digest);
   Result<std::size_t> read;
   while (read && !hasher.is_done()) {
     read = co_await pool_.run([&] { return hasher.step(); });
     hashed_bytes_.add(static_cast<double>(read.value_or(0)));
+    const std::uint64_t cost = read.value_or(0) + (hasher.is_done() ? kSeekCostBytes : 0);
     // Unlike the pool, a sleep notices a cancellation.
-    auto pause = is_paced ? pace(read.value_or(0) + (hasher.is_done() ? kSeekCostBytes : 0)) : net::sleep_for(0s);
+    auto pause = speed == Speed::kPaced ? pace(cost) : net::sleep_for(0s);
     KR_CO_CHECK(co_await std::move(pause));
   }
   if (!read && read.error().code == Code::kNotFound) co_return Finding::kMissing;

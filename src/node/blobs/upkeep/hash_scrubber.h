@@ -39,15 +39,17 @@ class HashScrubber {
   /// Starts a pass from the first file.
   void request();
   /// Hashes one file at full speed.
-  net::Task<Finding> check(Digest digest, bool replaces) { return hash(digest, replaces, false); }
+  net::Task<Finding> check(Digest digest, bool replaces) { return hash(digest, replaces, Speed::kFull); }
   Status status() const;
 
  private:
+  enum class Speed : std::uint8_t { kFull, kPaced };
+
   net::Task<> step();
   Duration until_due() const;
   net::Task<> pass();
   net::Task<> choose_rate();
-  net::Task<Finding> hash(Digest digest, bool replaces, bool is_paced);
+  net::Task<Finding> hash(Digest digest, bool replaces, Speed speed);
   net::Task<> pace(std::uint64_t bytes);
   void load();
   /// Publishes the position, and writes it if `is_urgent` or after a few seconds.

@@ -1,13 +1,12 @@
 #include "src/node/servers/origin/routes.h"
 
-#include <charconv>
-
 #include "config/host.h"
 #include "http/range.h"
 #include "src/api/binder.h"
 #include "src/api/messages/peer_context.h"
 #include "src/api/uber.h"
 #include "src/base/hex.h"
+#include "src/base/number.h"
 #include "src/node/blobs/endpoints.h"
 #include "src/node/blobs/reading/reader.h"
 #include "src/node/blobs/upkeep/collector.h"
@@ -136,9 +135,8 @@ net::Task<void> get_metainfo(Shared context, http::Exchange& exchange) {
 net::Task<void> overwrite_metainfo(Shared context, http::Exchange& exchange) {
   KR_CO_TRY(const Digest digest, digest_of(exchange, 0));
   const std::string text = exchange.request().query("piece_length").value_or("");
-  std::uint64_t piece_length = 0;
-  const auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), piece_length);
-  if (text.empty() || ec != std::errc() || end != text.data() + text.size() || piece_length == 0) {
+  const std::uint64_t piece_length = parse_number<std::uint64_t>(text).value_or(0);
+  if (piece_length == 0) {
     co_return fail(Code::kInvalidArgument, "invalid piece_length argument: \"{:.40}\" is not a positive integer", text);
   }
   KR_CO_TRY(const auto known, co_await context->blobs.reader.metainfo(digest));
@@ -182,18 +180,11 @@ net::Task<void> peer_context(Shared context, http::Exchange& exchange) {
   co_return co_await api::reply_text(exchange, message_text(response) + "\n");
 }
 
-bool is_integer(const std::optional<std::string>& text) {
-  long long value = 0;
-  if (!text) return false;
-  const auto [end, ec] = std::from_chars(text->data(), text->data() + text->size(), value);
-  return ec == std::errc() && !text->empty() && end == text->data() + text->size();
-}
-
 /// Nothing here is a cache: what has no backend is never evicted, and surplus copies let go by themselves.
 net::Task<void> force_cleanup(Shared, http::Exchange& exchange) {
-  const auto hours = exchange.request().query("ttl_hr");
-  if (!is_integer(hours)) {
-    co_return fail(Code::kInvalidArgument, "query arg ttl_hr is required and must be an integer, not \"{:.40}\"", hours.value_or(""));
+  const std::string hours = exchange.request().query("ttl_hr").value_or("");
+  if (!parse_number<std::int64_t>(hours)) {
+    co_return fail(Code::kInvalidArgument, "query arg ttl_hr is required and must be an integer, not \"{:.40}\"", hours);
   }
   co_return co_await api::reply_text(exchange, R"({"deleted":null,"errors":null})" "\n");
 }

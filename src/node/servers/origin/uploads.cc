@@ -1,12 +1,11 @@
 // Stock's chunked upload: POST, PATCH.., PUT. Three sets of paths (public, internal, duplicate) end in the same push: a blob
 // is on a write quorum and in its record whoever brought it, so there is nothing to tell apart.
 
-#include <charconv>
-
 #include "http/client.h"
 #include "http/url.h"
 #include "src/api/binder.h"
 #include "src/api/uber.h"
+#include "src/base/number.h"
 #include "src/node/blobs/backends/backend_cache.h"
 #include "src/node/blobs/endpoints.h"
 #include "src/node/peers/relay.h"
@@ -28,18 +27,12 @@ struct Chunk {
 Result<Chunk> parse_chunk(std::string_view header) {
   if (header.empty()) return fail(Code::kInvalidArgument, "no Content-Range header");
   const auto dash = header.find('-');
-  if (dash == std::string_view::npos || header.find('-', dash + 1) != std::string_view::npos) {
+  const auto start = parse_number<std::uint64_t>(header.substr(0, dash));
+  const auto end = parse_number<std::uint64_t>(header.substr(dash + 1));
+  if (dash == std::string_view::npos || !start || !end || *end < *start) {
     return fail(Code::kInvalidArgument, "invalid Content-Range \"{:.80}\": expected <start>-<end>, end exclusive", header);
   }
-  Chunk chunk;
-  const auto number = [](std::string_view text, std::uint64_t& into) {
-    const auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), into);
-    return ec == std::errc() && end == text.data() + text.size();
-  };
-  if (!number(header.substr(0, dash), chunk.start) || !number(header.substr(dash + 1), chunk.end) || chunk.end < chunk.start) {
-    return fail(Code::kInvalidArgument, "invalid Content-Range \"{:.80}\": expected <start>-<end>, end exclusive", header);
-  }
-  return chunk;
+  return Chunk{*start, *end};
 }
 
 Result<Digest> digest_to_push(const Context& context, const http::Exchange& exchange, std::size_t digest_param) {
@@ -89,12 +82,8 @@ net::Task<void> start(Shared context, http::Exchange& exchange, std::size_t dige
     co_return co_await exchange.reply(409);
   }
   blobs::UploadHints hints{.digest = digest, .bytes = std::nullopt, .repository = std::move(pushed), .is_kept = true, .user = exchange.request().subject.name, .is_metered = true};
-  if (const auto size = exchange.request().query("size")) {
-    std::uint64_t bytes = 0;
-    const auto [end, ec] = std::from_chars(size->data(), size->data() + size->size(), bytes);
-    // Stock does not look at it; what is no number is no hint.
-    if (ec == std::errc() && end == size->data() + size->size()) hints.bytes = bytes;
-  }
+  // Stock does not look at it; what is no number is no hint.
+  hints.bytes = parse_number<std::uint64_t>(exchange.request().query("size").value_or(""));
   const auto id = co_await context->blobs.uploads.start_upload(hints);
   if (!id && id.error().code == Code::kDiskFull && !peers::was_forwarded(exchange.request())) {
     KR_CO_TRY(const std::string label, co_await context->blobs.disk.room_elsewhere());
