@@ -64,13 +64,8 @@ Result<> BackgroundJobs::open() {
     backend_repair = std::make_unique<tasks::BackendRepair>(*storage_.catalog, *external_.backends);
   }
   const remotes::Content content(*storage_.catalog, *storage_.content, *runtime_.pool);
-  replication =
-      std::make_unique<remotes::Replication>(remotes::Lane::Options{}, *external_.remotes, content, *external_.client);
-  replication->add_to(*executor);
-  comparison = std::make_unique<remotes::Comparison>(*replication, content, *runtime_.jobs_loop);
-  missing_images = std::make_unique<remotes::MissingImages>(remotes::MissingImages::Options{}, *replication,
-                                                            *storage_.blobs, workers_, *runtime_.jobs_loop);
-  storage_.missing_images = missing_images.get();
+  replication_.add_to(*executor);
+  comparison = std::make_unique<remotes::Comparison>(replication_, content, *runtime_.jobs_loop);
   const std::string address = fmt::format("{}://{}:{}", runtime_.certificates->server() == nullptr ? "http" : "https",
                                           config_.node.host, config_.proxy.port);
   notifier = std::make_unique<remotes::Notifier>(remotes::Notifier::Options{.address = address}, *external_.endpoints,
@@ -125,7 +120,7 @@ void BackgroundJobs::add_schedules() {
                   .why_paused = why_no_cleanup,
                   .job = std::bind_front(&tasks::CacheExpiry::expire, cache_expiry.get())});
   scheduler->add_for_cluster(backup->schedule());
-  for (const std::string& remote : replication->names())
+  for (const std::string& remote : replication_.names())
     scheduler->add({.kind = "replicate",
                     .subject = remote,
                     .job = std::bind_front(&remotes::Comparison::run_scheduled, comparison.get())});
@@ -149,7 +144,7 @@ bool BackgroundJobs::task_failed(kv::ShardId shard, const metadata::state::TaskR
     return repair->status().without_copy > 0;
   }
   if (task.kind == kReplicateTag)
-    return replication->remote(task.target) != nullptr;  // a remote reports its own backlog
+    return replication_.remote(task.target) != nullptr;  // a remote reports its own backlog
   return write_back && write_back->failing().contains(write_back->backend_of(task));
 }
 
@@ -203,7 +198,7 @@ void BackgroundJobs::make_backup() {
       .content = *storage_.content,
       .scrubber = *hash_scrubber,
       .backends = external_.backends.get(),
-      .replication = *replication,
+      .replication = replication_,
       .comparison = *comparison,
       .retention = *retention,
       .runner = *runner,

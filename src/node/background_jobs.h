@@ -1,5 +1,5 @@
 #pragma once
-// Work that no request waits for: write-back, replication, repair, retention and garbage collection.
+// Work that no request waits for: write-back, the tasks of replication, repair, retention and garbage collection.
 
 #include <memory>
 
@@ -36,10 +36,8 @@ class BackgroundJobs final : private ShardListener {
   std::unique_ptr<catalog::BackendVersions> versions;    // null without backends
   std::unique_ptr<tasks::Purge> purge;
   std::unique_ptr<tasks::WriteBack> write_back;  // null without backends
-  std::unique_ptr<remotes::Replication> replication;
   std::unique_ptr<tasks::Executor> executor;
   std::unique_ptr<remotes::Comparison> comparison;
-  std::unique_ptr<remotes::MissingImages> missing_images;
   std::unique_ptr<remotes::Notifier> notifier;
   std::unique_ptr<remotes::PullEvents> pull_events;
   std::unique_ptr<Pulls> pulls;
@@ -60,7 +58,7 @@ class BackgroundJobs final : private ShardListener {
   void make_backup();
   void add_schedules();
   net::Task<void> clean_up(jobs::Run& run, kv::ShardId shard) const;
-  /// Once per process. Not for a node that joins or replaces another.
+  /// It does nothing on a node that joins a cluster or replaces another node.
   net::Task<void> set_new_cluster_defaults();
   net::Task<void> write_back_blob(Digest digest, std::string backend);
   net::Task<void> report_satisfied(kv::ShardId shard, std::uint64_t epoch);
@@ -75,6 +73,7 @@ class BackgroundJobs final : private ShardListener {
   Metadata& metadata_;
   Storage& storage_;
   const config::NodeConfig& config_ = runtime_.config;
+  remotes::Replication& replication_ = *storage_.replication;
   net::Workers& workers_ = runtime_.workers;
   net::WorkerScope scope_{workers_, runtime_.jobs_loop->executor()};
 };

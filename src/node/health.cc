@@ -245,7 +245,7 @@ admin::StatusDeps Health::status_deps(const Swarm& swarm, const peers::Agents& f
           .hash_scrubber = jobs_.hash_scrubber.get(),
           .backends = external_.backends.get(),
           .write_back = jobs_.write_back.get(),
-          .replication = jobs_.replication.get(),
+          .replication = storage_.replication.get(),
           .backup = jobs_.backup.get(),
           .pull_secrets = &metadata_.teams->pull_secrets,
           .condition = [this] { return condition(); },

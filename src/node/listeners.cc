@@ -95,21 +95,25 @@ http::Rules Servers::rules(http::Ports ports) {
     const std::string own = expected.empty() ? "" : metadata_.cluster_id();
     return !own.empty() && own != expected;
   };
-  http::Rules rules = runtime_.gate ? hub::for_hub_clients({runtime_.gate->rule()}) : http::Rules();
-  rules.insert(rules.begin(), metadata_.admittance->rule());
-  rules.insert(rules.begin(), {is_removed, refuse_as_removed});
-  teams::Service& teams = *metadata_.teams;
-  rules.insert(rules.end(), {http::Rule::wait_for_turn(),
-                             {expects_other_cluster, refuse_other_cluster},
-                             registry::mirror_rule(*mirrors_),
-                             mirrors_->push_rule(),
-                             teams::pull_secret_rule(teams.pull_secrets, runtime_.gate != nullptr),
-                             registry::mirror_permission_rule(),  // now that it is known whether the repository is public
-                             teams::quota_rule(teams.quotas),
-                             teams::push_counter(teams.activity),
-                             registry::alias_rule(*storage_.registry_catalog)});
   const auto goes_by_address = [this](const http::Operation& operation) { return !runtime_.gate && !is_from_agent(operation.headers); };
-  rules.insert(rules.begin(), {http::cross_site_rule(is_console_page), http::own_name_rule({names_, http_limits_.trusted_proxies, goes_by_address})});
+  teams::Service& teams = *metadata_.teams;
+
+  // A request passes the rules in this order.
+  http::Rules rules;
+  rules.push_back(http::cross_site_rule(is_console_page));
+  rules.push_back(http::own_name_rule({names_, http_limits_.trusted_proxies, goes_by_address}));
+  rules.push_back({is_removed, refuse_as_removed});
+  rules.push_back(metadata_.admittance->rule());
+  if (runtime_.gate) std::ranges::copy(hub::for_hub_clients({runtime_.gate->rule()}), std::back_inserter(rules));
+  rules.push_back(http::Rule::wait_for_turn());
+  rules.push_back({expects_other_cluster, refuse_other_cluster});
+  rules.push_back(registry::mirror_rule(*mirrors_));
+  rules.push_back(mirrors_->push_rule());
+  rules.push_back(teams::pull_secret_rule(teams.pull_secrets, runtime_.gate != nullptr));
+  rules.push_back(registry::mirror_permission_rule());  // now that it is known whether the repository is public
+  rules.push_back(teams::quota_rule(teams.quotas));
+  rules.push_back(teams::push_counter(teams.activity));
+  rules.push_back(registry::alias_rule(*storage_.registry_catalog));
   return rules;
 }
 
@@ -165,14 +169,14 @@ void Servers::add_role_routes(http::Router& router) {
                                     .cluster = {}};
   origin.peer_context = [context] { return context; };
   origin.to_remote = [this](std::string name, Digest digest, std::string to) {
-    return net::on(runtime_.jobs_loop->executor(), jobs_.replication->send_blob(std::move(name), digest, std::move(to)));
+    return net::on(runtime_.jobs_loop->executor(), storage_.replication->send_blob(std::move(name), digest, std::move(to)));
   };
 
   build_index::Deps index;
   index.catalog = storage_.catalog.get();
   index.store = storage_.content.get();
   index.pulls = jobs_.pulls.get();
-  index.replicate = [this](QualifiedTag tag) { return jobs_.replication->send_again(std::move(tag)); };
+  index.replicate = [this](QualifiedTag tag) { return storage_.replication->send_again(std::move(tag)); };
   static_assert(blob::Store::kSmallBytes <= api::kEnclosedBytesMax, "agents take no longer answer");
   index.manifest_at_hand = [this](const content::Checked& manifest) { return storage_.files->recent(manifest.digest); };
   index.origin_address = config::host_with_port(membership_.own_host(), config_.origin.port);

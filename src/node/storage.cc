@@ -83,6 +83,11 @@ Result<> Storage::open_catalog() {
                                          std::move(rules), std::move(backend_access));
   registry_catalog = std::make_unique<proxy::RegistryCatalog>(*catalog);
   content = std::make_unique<content::Store>(metadata_.blocks, blobs->reader, *registry_catalog);
+  replication =
+      std::make_unique<remotes::Replication>(remotes::Lane::Options{}, *external_.remotes,
+                                             remotes::Content(*catalog, *content, *runtime_.pool), *external_.client);
+  missing_images_ = std::make_unique<remotes::MissingImages>(remotes::MissingImages::Options{}, *replication, *blobs,
+                                                             runtime_.workers, *runtime_.jobs_loop);
   hub_importer = std::make_unique<hub::Importer>(
       hub::Importer::Deps{external_.backends.get(), *metadata_.client, *blobs, *content, *catalog, *runtime_.pool,
                           metadata_.nodes, std::bind_front(&Storage::nodes_before, this)},
@@ -109,7 +114,7 @@ Result<catalog::Policy> Storage::policy() {
     };
   }
   if (!external_.remotes->empty())
-    rules.from_remotes = [this](catalog::MissingImages missing) { return missing_images->get(std::move(missing)); };
+    rules.from_remotes = [this](catalog::MissingImages missing) { return missing_images_->get(std::move(missing)); };
   rules.conflict = [this](std::string text) { external_.conflicts.add(std::move(text)); };
   return rules;
 }

@@ -1,5 +1,6 @@
 #pragma once
-// This node's blob files, the service that stores and finds blobs across nodes and backends, and the catalog.
+// This node's blob files, the service that stores and finds blobs across nodes and backends, the catalog, and the
+// replication through which the catalog reaches other clusters.
 
 #include <memory>
 #include <string>
@@ -40,8 +41,7 @@ class Storage {
   std::unique_ptr<content::Store> content;
   std::unique_ptr<hub::Importer> hub_importer;
   std::unique_ptr<tasks::MisplacedTags> misplaced_tags;  // null without backends
-  /// Replication reads through the catalog, so BackgroundJobs sets this afterwards, before the first request.
-  remotes::MissingImages* missing_images = nullptr;
+  std::unique_ptr<remotes::Replication> replication;
 
  private:
   Result<> open_catalog();
@@ -54,6 +54,7 @@ class Storage {
   ExternalServices& external_;
   Metadata& metadata_;
   const config::NodeConfig& config_ = runtime_.config;
+  std::unique_ptr<remotes::MissingImages> missing_images_;
 };
 
 }  // namespace kraken::node
