@@ -2,20 +2,22 @@
 
 namespace kraken::node {
 
-Liveness::Seen Liveness::seen(const std::string& label) {
-  if (label == self_) return Seen::kAnswers;
+Liveness::Contact Liveness::contact(const std::string& label) {
+  if (label == self_) return Contact::kAnswers;
   const MonotonicTime now = system_clock().monotonic();
   const std::scoped_lock lock(mutex_);
   if (now - looked_ >= kKeep) {
-    seen_.clear();
+    contacts_.clear();
     for (const group::PeerStatus& peer : groups_.peers()) {
       const bool is_silent = peer.up && peer.heard > kSilence;
-      seen_[peer.label] = is_silent ? Seen::kSilent : peer.up || !peer.way.empty() ? Seen::kAnswers : Seen::kDown;
+      contacts_[peer.label] = is_silent                      ? Contact::kSilent
+                              : peer.up || !peer.way.empty() ? Contact::kAnswers
+                                                             : Contact::kDown;
     }
     looked_ = now;
   }
-  const auto it = seen_.find(label);
-  return it == seen_.end() ? Seen::kDown : it->second;
+  const auto it = contacts_.find(label);
+  return it == contacts_.end() ? Contact::kDown : it->second;
 }
 
 Duration Liveness::silence(const std::string& label) const {

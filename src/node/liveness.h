@@ -12,22 +12,22 @@ namespace kraken::node {
 class Liveness {
  public:
   Liveness(group::Node& groups, std::string self) : groups_(groups), self_(std::move(self)) {}
-  bool up(const std::string& label) { return seen(label) != Seen::kDown; }
+  bool up(const std::string& label) { return contact(label) != Contact::kDown; }
   /// Up, and heard from within a second. A node that has just frozen still has its connections.
-  bool answers(const std::string& label) { return seen(label) == Seen::kAnswers; }
+  bool answers(const std::string& label) { return contact(label) == Contact::kAnswers; }
   /// The time since the node's last frame, which is zero while a third node reaches it, and Duration::max() if never.
   Duration silence(const std::string& label) const;
 
  private:
   static constexpr Duration kKeep = std::chrono::milliseconds(100);
   static constexpr Duration kSilence = std::chrono::seconds(1);
-  enum class Seen : std::uint8_t { kDown, kSilent, kAnswers };
-  Seen seen(const std::string& label);
+  enum class Contact : std::uint8_t { kDown, kSilent, kAnswers };
+  Contact contact(const std::string& label);
   group::Node& groups_;
   const std::string self_;
   std::mutex mutex_;
   MonotonicTime looked_{-kKeep * 2};
-  std::map<std::string, Seen> seen_;
+  std::map<std::string, Contact> contacts_;
 };
 
 }  // namespace kraken::node

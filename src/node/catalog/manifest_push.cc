@@ -319,6 +319,7 @@ net::Task<std::optional<Written>> tag_image(Catalog& catalog, TtlCache<std::stri
 namespace {
 
 net::Task<Written> store_manifest(Catalog& catalog, ManifestPush push) {
+  metadata::Client& client = catalog.metadata();
   if (push.tags.size() > state::kTagsMax)
     co_return fail(Code::kInvalidArgument, "the push has {} tags; the limit is {}", push.tags.size(), state::kTagsMax);
   if (push.references.size() > kManifestReferencesMax)
@@ -341,10 +342,10 @@ net::Task<Written> store_manifest(Catalog& catalog, ManifestPush push) {
       if (there.written) co_return *std::move(there.written);
       now = there.now;
     } else {
-      KR_CO_TRY(now, co_await catalog.metadata().tick(catalog.metadata().shards().of(push.repository)));
+      KR_CO_TRY(now, co_await client.tick(client.shards().of(push.repository)));
     }
 
-    const PushId id = catalog.metadata().new_push(now);
+    const PushId id = client.new_push(now);
     std::vector<state::AddRef> refs;
     Sizes sizes;
     list_refs(refs, push, id);
@@ -388,8 +389,9 @@ net::Task<Written> push_manifest(Catalog& catalog, ManifestPush push) {
 }
 
 net::Task<> import_manifest(Catalog& catalog, ManifestPush push) {
+  metadata::Client& client = catalog.metadata();
   KR_CO_CHECK(check_blocks(catalog, push.manifest));
-  KR_CO_TRY(const Duration now, co_await catalog.metadata().tick(catalog.metadata().shards().of(push.repository)));
+  KR_CO_TRY(const Duration now, co_await client.tick(client.shards().of(push.repository)));
   const PushId id = PushId::for_import(now);
   std::vector<state::AddRef> refs;
   Sizes sizes;
@@ -400,9 +402,9 @@ net::Task<> import_manifest(Catalog& catalog, ManifestPush push) {
   if (outcome.refusal != Refusal::kExists)
     co_return std::unexpected(state::error_of(outcome, "import of " + push.manifest.str()));
 
-  KR_CO_TRY(const auto winner, co_await catalog.metadata().manifests.get(push.repository, push.manifest));
+  KR_CO_TRY(const auto winner, co_await client.manifests.get(push.repository, push.manifest));
   if (!winner.row || winner.row->push != id)
-    for (const state::AddRef& ref : refs) KR_CO_CHECK(co_await catalog.metadata().blobs.unref(ref.digest, ref.ref));
+    for (const state::AddRef& ref : refs) KR_CO_CHECK(co_await client.blobs.unref(ref.digest, ref.ref));
   if (!winner.row) co_return fail(Code::kNotFound, "manifest {} was deleted", push.manifest.str());
   co_return Result<>();
 }

@@ -28,8 +28,7 @@ net::Task<Inspected> look_at(Catalog& catalog, Repository repository, Descriptor
   Inspected inspected;
   if (there && !Manifest::is_index_type(found.row->media_type)) co_return inspected;
   const DigestName name = child.sha512.value_or(child.digest);
-  auto reading = read_manifest(catalog, repository, child.digest);
-  const auto body = co_await std::move(reading);
+  const auto body = co_await read_manifest(catalog, repository, child.digest);
   if (!body && body.error().code == Code::kNotFound && !there) {
     inspected.missing = {name};
     co_return inspected;

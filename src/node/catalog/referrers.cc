@@ -30,8 +30,7 @@ std::string fallback_tag(const DigestName& subject) {
 
 /// Reads from the manifest what was too long for its row.
 net::Task<> describe_referrer(Catalog& catalog, Repository repository, registry::Referrer& referrer) {
-  auto reading = catalog.manifest(repository, registry::Reference(referrer.digest));
-  KR_CO_TRY(const auto content, co_await std::move(reading));
+  KR_CO_TRY(const auto content, co_await catalog.manifest(repository, registry::Reference(referrer.digest)));
   KR_CO_TRY(auto manifest, Manifest::parse(content.body, content.media_type));
   referrer.artifact_type = std::move(manifest.artifact_type);
   referrer.annotations = std::move(manifest.annotations);
@@ -46,8 +45,7 @@ net::Task<std::optional<std::vector<registry::Referrer>>> in_fallback_tag(Catalo
   std::vector<registry::Referrer> found;
   auto tag = TagName::parse(fallback_tag(subject));
   if (!tag) co_return found;
-  auto reading = catalog.manifest(repository, registry::Reference(*tag));
-  const auto content = co_await std::move(reading);
+  const auto content = co_await catalog.manifest(repository, registry::Reference(*tag));
   if (!content && content.error().code == Code::kNotFound) co_return found;
   if (!content && (co_await catalog.is_absent_locally(repository, *tag)).value_or(false)) co_return std::nullopt;
   if (!content) co_return std::unexpected(content.error());
@@ -84,18 +82,18 @@ net::Task<std::optional<std::vector<registry::Referrer>>> in_fallback_tag(Catalo
 /// Says how current the list is. `problem` is why it lacks the backend's part. kUnavailable: it may be incomplete.
 net::Task<std::optional<registry::Staleness>> judge_list(Catalog& catalog, Repository repository, DigestName subject,
                                                          std::optional<Error> problem) {
+  metadata::Client& client = catalog.metadata();
   const auto stale = problem ? std::optional(registry::Staleness::of_backend({})) : std::nullopt;
   if (!catalog.has_upstream(repository)) co_return stale;
-  const auto image = co_await catalog.metadata().manifests.get(repository, subject.key(), metadata::Read::kLocal);
+  const auto image = co_await client.manifests.get(repository, subject.key(), metadata::Read::kLocal);
   const bool is_known = image && image->row;
   if (is_known && !image->row->provenance.is_cached()) co_return stale;  // its referrers are pushed here too
   if (is_known) {
     const auto noted =
-        co_await metadata::ask(catalog.metadata(), catalog.metadata().shards().of(repository),
+        co_await metadata::ask(client, client.shards().of(repository),
                                state::GetReferrersCached{repository, subject.key()}, metadata::Read::kLocal);
     if (noted && noted->is_cached) co_return stale;
-    if (noted && !problem)
-      std::ignore = co_await catalog.metadata().propose(state::NoteReferrersCached{repository, subject.key()});
+    if (noted && !problem) std::ignore = co_await client.propose(state::NoteReferrersCached{repository, subject.key()});
   }
   if (!problem) co_return std::nullopt;
   co_return fail(Code::kUnavailable, "the referrers of {} are unknown: {}", subject.str(), problem->detail);
@@ -137,7 +135,7 @@ net::Task<registry::ReferrersPage> Catalog::referrers(Repository repository, Dig
   page.stale = available.stale();
   if (!page.stale && !answer.indexed) {
     // The answer is whole without it; the next ones are quicker.
-    [[maybe_unused]] const auto indexed = co_await metadata_.manifests.index_referrers(repository);
+    std::ignore = co_await metadata_.manifests.index_referrers(repository);
   }
   for (auto& [digest, row] : answer.referrers) {
     registry::Referrer one{.digest = digest,

@@ -31,7 +31,8 @@ metrics::Counter& conflicts() {
 }
 
 net::Task<std::optional<TagRow>> take_tag(Catalog& catalog, ReplicatedTag told) {
-  const PushStamp here = catalog.metadata().here();
+  metadata::Client& client = catalog.metadata();
+  const PushStamp here = client.here();
   const auto ahead_max = static_cast<std::uint64_t>(kClockAheadMax / std::chrono::milliseconds(1));
   if (told.version.push.time_ms > here.time_ms + ahead_max)
     co_return fail(Code::kInvalidArgument,
@@ -55,10 +56,10 @@ net::Task<std::optional<TagRow>> take_tag(Catalog& catalog, ReplicatedTag told) 
                          .tombstone = is_delete && catalog.backing(told.repository, told.tag).hides,
                          .tasks = std::move(tasks),
                          .keep = is_delete ? protection.from_delete : protection.from_overwrite,
-                         .provenance = catalog.metadata().replicated_change(told.version.push.time_ms),
-                         .remember = is_delete ? catalog.metadata().remembers() : Duration::zero(),
-                         .change = catalog.metadata().tag_change(TagAction::kReplication, {.actor = told.from})};
-  KR_CO_TRY(auto outcome, co_await catalog.metadata().propose(command));
+                         .provenance = client.replicated_change(told.version.push.time_ms),
+                         .remember = is_delete ? client.remembers() : Duration::zero(),
+                         .change = client.tag_change(TagAction::kReplication, {.actor = told.from})};
+  KR_CO_TRY(auto outcome, co_await client.propose(command));
   if (outcome.refusal == state::Refusal::kExists)
     co_return std::unexpected(is_protected(told.repository, told.tag.str()));
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "replicated tag"));
@@ -69,17 +70,18 @@ net::Task<std::optional<TagRow>> take_tag(Catalog& catalog, ReplicatedTag told) 
 
 net::Task<> drop_untagged(Catalog& catalog, Repository repository, Digest manifest, std::string from,
                           std::optional<std::uint64_t> time_ms) {
+  metadata::Client& client = catalog.metadata();
   KR_CO_CHECK(co_await prepare_manifest_delete(catalog, repository, manifest));
   const bool tombstone = catalog.backing(repository, std::nullopt).hides;
-  state::ToldDelete told{.here = catalog.metadata().here(),
+  state::ToldDelete told{.here = client.here(),
                          .remotes = catalog.remotes_of({.repository = repository,
                                                         .reference = manifest.str(),
                                                         .has_subject = true,
                                                         .is_delete = true,
                                                         .from = std::move(from)})};
   state::DeleteManifestTold command{{std::move(repository), manifest, true, tombstone}, std::move(told)};
-  command.provenance = time_ms ? catalog.metadata().replicated_change(*time_ms) : catalog.metadata().local_change();
-  KR_CO_TRY(const auto outcome, co_await catalog.metadata().propose(command));
+  command.provenance = time_ms ? client.replicated_change(*time_ms) : client.local_change();
+  KR_CO_TRY(const auto outcome, co_await client.propose(command));
   const bool has_reason = outcome.refusal == state::Refusal::kTagged ||
                           outcome.refusal == state::Refusal::kNoManifest || outcome.refusal == state::Refusal::kExists;
   if (!outcome.done() && !has_reason) co_return std::unexpected(state::error_of(outcome, "replicated delete"));
@@ -87,10 +89,11 @@ net::Task<> drop_untagged(Catalog& catalog, Repository repository, Digest manife
 }
 
 net::Task<Versioned> versioned_tag(Catalog& catalog, Repository repository, TagName tag) {
+  metadata::Client& client = catalog.metadata();
   for (int i = 0; i < kTries; ++i) {
     state::GetTagVersion question{repository, tag};
-    KR_CO_TRY(auto answer, co_await metadata::ask(catalog.metadata(), catalog.metadata().shards().of(repository),
-                                                  std::move(question), Read::kLinearizable));
+    KR_CO_TRY(auto answer,
+              co_await metadata::ask(client, client.shards().of(repository), std::move(question), Read::kLinearizable));
     if (answer.row && answer.row->provenance.is_cached()) co_return Versioned{};  // never replicated
     if (answer.row && answer.row->tombstone) answer.row.reset();
     const auto& known = answer.version;
@@ -101,23 +104,23 @@ net::Task<Versioned> versioned_tag(Catalog& catalog, Repository repository, TagN
     const std::uint64_t revision = answer.row->revision;
     if (known && !known->deleted && known->revision == revision)
       co_return Versioned{.row = std::move(answer.row), .version = known->version, .revision = revision};
-    state::StampTag command{
-        .repository = repository, .tag = tag, .revision = revision, .here = catalog.metadata().here()};
+    state::StampTag command{.repository = repository, .tag = tag, .revision = revision, .here = client.here()};
     // Refused where the tag has moved meanwhile: read again, as after success.
-    KR_CO_CHECK(co_await catalog.metadata().propose(command));
+    KR_CO_CHECK(co_await client.propose(command));
   }
   co_return fail(Code::kOverloaded, "tag {}:{} keeps changing; try again", repository.str(), tag.str());
 }
 
 net::Task<bool> was_deleted_after(Catalog& catalog, Repository repository, std::variant<TagName, Digest> reference,
                                   PushStamp push) {
+  metadata::Client& client = catalog.metadata();
   if (const auto* digest = std::get_if<Digest>(&reference)) {
-    KR_CO_TRY(const auto found, co_await catalog.metadata().manifests.get(std::move(repository), *digest));
+    KR_CO_TRY(const auto found, co_await client.manifests.get(std::move(repository), *digest));
     co_return found.tombstone.has_value() && found.tombstone->provenance.time_ms >= push.time_ms;
   }
   const state::GetTagVersion question{repository, std::get<TagName>(reference)};
-  KR_CO_TRY(const auto tag, co_await metadata::ask(catalog.metadata(), catalog.metadata().shards().of(repository),
-                                                   question, Read::kLinearizable));
+  KR_CO_TRY(const auto tag,
+            co_await metadata::ask(client, client.shards().of(repository), question, Read::kLinearizable));
   const bool is_deleted_later = tag.version && tag.version->deleted && tag.version->version.push > push;
   co_return (!tag.row || tag.row->tombstone) && is_deleted_later;
 }

@@ -24,8 +24,7 @@ net::Task<> restore_name(Catalog& catalog, ManifestPush push) {
 
 net::Task<ManifestPush> push_again(Catalog& catalog, Repository repository, Digest digest) {
   KR_CO_CHECK(catalog.check_writable(repository));
-  auto reading = read_manifest(catalog, repository, digest);
-  const auto body = co_await std::move(reading);
+  const auto body = co_await read_manifest(catalog, repository, digest);
   if (!body && body.error().code == Code::kNotFound)
     co_return fail(Code::kNotFound, "manifest {} has been garbage-collected; push it again", digest.str());
   if (!body) co_return std::unexpected(body.error());
@@ -60,8 +59,9 @@ net::Task<bool> deleted_since(Catalog& catalog, Repository repository, DeletedTa
 /// Restores the attachments that were deleted after their image.
 net::Task<> restore_attachments(Catalog& catalog, Repository repository, Digest image, ManifestRow tombstone,
                                 std::string actor) {
+  metadata::Client& client = catalog.metadata();
   KR_CO_TRY(const auto parts, co_await parts_of(catalog, repository, image));
-  KR_CO_TRY(const auto tags, co_await metadata::tag_deletions(catalog.metadata(), repository));
+  KR_CO_TRY(const auto tags, co_await metadata::tag_deletions(client, repository));
   std::vector<std::variant<TagName, Digest>> attachments;
   for (const auto& part : parts.manifests) {
     for (const DeletedTag& tag : tags) {
@@ -70,8 +70,7 @@ net::Task<> restore_attachments(Catalog& catalog, Repository repository, Digest 
       if (is_later) attachments.emplace_back(tag.tag);
     }
     const state::ListDeletedReferrers question{repository, part.digest, tombstone.provenance.time_ms, std::nullopt};
-    metadata::Pages pages(catalog.metadata(), catalog.metadata().shards().of(repository), question,
-                          Read::kLinearizable);
+    metadata::Pages pages(client, client.shards().of(repository), question, Read::kLinearizable);
     while (pages.has_next()) {
       KR_CO_TRY(const auto page, co_await pages.next());
       attachments.insert(attachments.end(), page.manifests.begin(), page.manifests.end());
@@ -88,13 +87,14 @@ net::Task<> restore_attachments(Catalog& catalog, Repository repository, Digest 
 
 net::Task<Undeleted> undelete(Catalog& catalog, Repository repository, std::variant<TagName, Digest> what,
                               std::string actor) {
+  metadata::Client& client = catalog.metadata();
   Undeleted back;
   std::vector<TagName> tags;
   const auto* tag = std::get_if<TagName>(&what);
   if (tag != nullptr) {
     const state::ListDeletedTags question{.repository = repository, .only = *tag, .after = {}};
-    KR_CO_TRY(const auto known, co_await metadata::ask(catalog.metadata(), catalog.metadata().shards().of(repository),
-                                                       question, Read::kLinearizable));
+    KR_CO_TRY(const auto known,
+              co_await metadata::ask(client, client.shards().of(repository), question, Read::kLinearizable));
     if (known.tags.empty())
       co_return fail(Code::kNotFound, "tag {}:{} has no recent deletion to undo", repository.str(), tag->str());
     back.manifest = known.tags.front().row.digest;
@@ -102,9 +102,9 @@ net::Task<Undeleted> undelete(Catalog& catalog, Repository repository, std::vari
   } else {
     back.manifest = std::get<Digest>(what);
   }
-  KR_CO_TRY(const auto before, co_await catalog.metadata().manifests.get(repository, back.manifest));
+  KR_CO_TRY(const auto before, co_await client.manifests.get(repository, back.manifest));
   if (tag == nullptr) {
-    KR_CO_TRY(const auto known, co_await metadata::tag_deletions(catalog.metadata(), repository));
+    KR_CO_TRY(const auto known, co_await metadata::tag_deletions(client, repository));
     for (const DeletedTag& one : known) {
       if (one.row.digest != back.manifest) continue;
       bool belongs = one.row.with_manifest;

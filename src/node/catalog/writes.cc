@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "src/base/log.h"
+#include "src/base/text.h"
 #include "src/node/catalog/backends/backend_names.h"
 #include "src/node/catalog/lookup.h"
 #include "src/node/catalog/manifest_push.h"
@@ -52,15 +53,15 @@ net::Task<std::optional<Written>> describe_sent(Catalog& catalog, ManifestPush& 
 
 /// Returns what Go's decoder says about a body that is no JSON at all, because Uber Kraken's clients know that text.
 std::string not_json(std::string_view body) {
-  const auto first = body.find_first_not_of(" \t\r\n");
-  if (first == std::string_view::npos) return "unexpected end of JSON input";
-  const auto byte = static_cast<unsigned char>(body[first]);
-  if (std::string_view("{[\"-0123456789tfn").find(static_cast<char>(byte)) != std::string_view::npos) return "";
+  body = trim_start(body, " \t\r\n");
+  if (body.empty()) return "unexpected end of JSON input";
+  const auto byte = static_cast<unsigned char>(body.front());
+  if (std::string_view("{[\"-0123456789tfn").contains(body.front())) return "";
   std::string shown;
   if (byte == '\'') {
     shown = "\\'";
   } else if (byte >= 0x20 && byte < 0x7f) {
-    shown = static_cast<char>(byte);
+    shown = body.front();
   } else if (byte < 0x80) {
     shown = fmt::format("\\x{:02x}", byte);
   } else {
@@ -239,8 +240,7 @@ net::Task<std::uint32_t> Catalog::delete_manifest(Repository repository, Digest 
                                 {.tags = std::move(going), .remember = metadata_.remembers()},
                                 metadata_.local_change()};
   command.releases = releases && quota_of(repository) != nullptr;
-  auto proposing = propose_deletion(*this, std::move(command), manifest.str(), std::move(request));
-  KR_CO_TRY(auto outcome, co_await std::move(proposing));
+  KR_CO_TRY(auto outcome, co_await propose_deletion(*this, std::move(command), manifest.str(), std::move(request)));
   if (outcome.refusal == state::Refusal::kReferenced)
     co_return fail(Code::kConflict, "index {} of this repository references the manifest; delete the index first",
                    outcome.detail);
@@ -256,8 +256,7 @@ net::Task<bool> Catalog::delete_unneeded(Repository repository, Digest manifest,
   state::DeleteManifest command{
       repository, manifest, true, tombstone, {.tags = {}, .is_detached = true}, metadata_.local_change()};
   command.releases = releases && quota_of(repository) != nullptr;
-  auto proposing = propose_deletion(*this, std::move(command), manifest.str());
-  KR_CO_TRY(const auto outcome, co_await std::move(proposing));
+  KR_CO_TRY(const auto outcome, co_await propose_deletion(*this, std::move(command), manifest.str()));
   using state::Refusal;
   const bool is_needed = outcome.refusal == Refusal::kTagged || outcome.refusal == Refusal::kReferenced;
   if (!outcome.done() && !is_needed && outcome.refusal != Refusal::kNoManifest)

@@ -1,6 +1,6 @@
 #include "src/node/metadata/setting_kinds.h"
 
-#include <charconv>
+#include "src/base/number.h"
 
 namespace kraken::metadata {
 namespace {
@@ -19,10 +19,8 @@ static_assert(are_setting_kinds_valid(), "each kind needs a prefix that starts w
 }  // namespace
 
 Result<std::uint64_t> from_setting(std::string_view text, std::type_identity<std::uint64_t> /*type*/) {
-  std::uint64_t value = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), value);
-  if (error != std::errc() || end != text.end()) return fail(Code::kCorrupt, "a setting is not a number: {:.40}", text);
-  return value;
+  if (const auto value = parse_number<std::uint64_t>(text)) return *value;
+  return fail(Code::kCorrupt, "a setting is not a number: {:.40}", text);
 }
 
 Result<Duration> from_setting(std::string_view text, std::type_identity<Duration> /*type*/) {

@@ -1,7 +1,6 @@
 #include "src/node/catalog/import/importer.h"
 
-#include <charconv>
-
+#include "src/base/number.h"
 #include "src/net/deadline.h"
 #include "src/node/metadata/lost.h"
 #include "src/registry/hub/names.h"
@@ -93,8 +92,7 @@ net::Task<artifact::Files> Importer::select_files(backend::HubClient& hub, Quali
     co_return all;
   }
   KR_CO_TRY(const auto listing, co_await listing_of(hub, {commit.repository, part.revision}));
-  std::size_t index = 0;
-  std::from_chars(part.name.data(), part.name.data() + part.name.size(), index);
+  const std::size_t index = parse_number<std::size_t>(part.name).value_or(0);
   if (index >= listing->files.size() || std::to_string(index) != part.name)
     co_return fail(Code::kNotFound, "tag {} not found", commit.str());
   co_return artifact::Files{{listing->files[index]}, listing->revision, listing->hub_id, part.name};

@@ -1,10 +1,11 @@
 #include "src/node/servers/build_index/listing.h"
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 
 #include "http/url.h"
+#include "src/base/number.h"
+#include "src/base/text.h"
 #include "src/registry/oci/answers.h"
 
 namespace kraken::build_index {
@@ -48,8 +49,8 @@ Result<ListRequest> parse_list_request(const http::RequestHead& request) {
     if (key == "offset") {
       asked.offset = std::move(value);
     } else if (key == "limit") {
-      const auto [end, ec] = std::from_chars(value.data(), value.data() + value.size(), asked.limit);
-      if (ec != std::errc{} || end != value.data() + value.size() || asked.limit == 0)
+      asked.limit = parse_number<std::size_t>(value).value_or(0);
+      if (asked.limit == 0)
         return fail(Code::kInvalidArgument, "invalid limit={}: expected a positive integer", value);
       asked.limit = std::min(asked.limit, kPage);
     } else {
@@ -60,8 +61,7 @@ Result<ListRequest> parse_list_request(const http::RequestHead& request) {
 }
 
 Result<Prefix> parse_prefix(std::string_view prefix) {
-  while (prefix.starts_with('/')) prefix.remove_prefix(1);
-  while (prefix.ends_with('/')) prefix.remove_suffix(1);
+  prefix = trim(prefix, "/");
   Prefix parsed;
   if (prefix.ends_with(kTagsFolder)) {
     auto name = prefix.substr(0, prefix.size() - kTagsFolder.size());

@@ -1,7 +1,6 @@
 #include "src/node/servers/build_index/routes.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 #include "http/exchange.h"
 #include "http/request_info.h"
@@ -49,6 +48,13 @@ catalog::ManifestPush tag_push(http::Exchange& exchange, QualifiedTag tag, Diges
           .tags = {std::move(tag.tag)},
           .precondition = std::move(precondition),
           .request = {.actor = http::actor_of(exchange.request())}};
+}
+
+net::Task<> reply_listing(http::Exchange& exchange, const ListRequest& asked, const registry::Page& page) {
+  const std::string next = page.more && !page.names.empty() ? page.names.back() : "";
+  auto headers = text_headers();
+  if (page.stale) registry::add_stale_headers(headers, *page.stale);
+  return exchange.reply(200, std::move(headers), listing_json(exchange.request(), asked, page.names, next));
 }
 
 class Handlers {
@@ -170,15 +176,13 @@ net::Task<> Handlers::put_tag(http::Exchange& exchange) {
   if (told && told->version)
     co_return co_await take_tag(exchange, std::move(tag), digest, *told);
   KR_CO_TRY(const auto precondition, registry::parse_precondition(exchange.request().headers));
-  auto putting = deps_.catalog->put(tag_push(exchange, std::move(tag), digest, precondition));
-  auto outcome = co_await std::move(putting);
+  auto outcome = co_await deps_.catalog->put(tag_push(exchange, std::move(tag), digest, precondition));
   co_return co_await answer_put(exchange, precondition, std::move(outcome));
 }
 
 /// Of another cluster of ours that speaks stock's protocol. It reads the tag back, and so hears of a later value.
 net::Task<> Handlers::take_tag(http::Exchange& exchange, QualifiedTag tag, Digest digest, registry::Replicated told) {
-  auto putting = deps_.catalog->put({.repository = tag.repository, .manifest = digest, .is_unread = true, .from = told.from});
-  auto outcome = co_await std::move(putting);
+  auto outcome = co_await deps_.catalog->put({.repository = tag.repository, .manifest = digest, .is_unread = true, .from = told.from});
   if (outcome && outcome->what == PutOutcome::What::kStored) {
     catalog::ReplicatedTag replicated{std::move(tag.repository), std::move(tag.tag), digest, *std::move(told.version), std::move(told.from)};
     const auto taken = co_await catalog::take_tag(*deps_.catalog, std::move(replicated));
@@ -191,8 +195,7 @@ net::Task<> Handlers::take_tag(http::Exchange& exchange, QualifiedTag tag, Diges
 net::Task<> Handlers::delete_tag(http::Exchange& exchange) {
   KR_CO_TRY(auto tag, tag_of(exchange));
   KR_CO_TRY(const auto precondition, registry::parse_precondition(exchange.request().headers));
-  auto removing = deps_.catalog->remove(std::move(tag.repository), std::move(tag.tag), precondition, {.actor = http::actor_of(exchange.request())});
-  KR_CO_TRY(const auto outcome, co_await std::move(removing));
+  KR_CO_TRY(const auto outcome, co_await deps_.catalog->remove(std::move(tag.repository), std::move(tag.tag), precondition, {.actor = http::actor_of(exchange.request())}));
   if (outcome.conflict) co_return co_await answer_conflict(exchange, precondition, outcome.winner);
   co_return co_await exchange.reply(202);
 }
@@ -213,30 +216,20 @@ net::Task<> Handlers::list_repository(http::Exchange& exchange) {
     if (!more.names.empty()) after = more.names.back();
     std::ranges::move(more.names, std::back_inserter(page.names));
   } while (page.more && page.names.size() < count);
-  const std::string next = page.more ? page.names.back() : "";
-  auto headers = text_headers();
-  if (page.stale) registry::add_stale_headers(headers, *page.stale);
-  auto json = listing_json(exchange.request(), asked, page.names, next);
-  co_return co_await exchange.reply(200, std::move(headers), std::move(json));
+  co_return co_await reply_listing(exchange, asked, page);
 }
 
 net::Task<> Handlers::list(http::Exchange& exchange, std::string prefix_text) {
   KR_CO_TRY(auto prefix, parse_prefix(prefix_text));
   KR_CO_TRY(const auto asked, parse_list_request(exchange.request()));
   KR_CO_TRY(const auto consistency, consistency_of(exchange.request()));
-  auto listing = list_tags(*deps_.catalog, std::move(prefix), asked.offset, asked.paged ? asked.limit : kUnpagedMax, consistency);
-  KR_CO_TRY(const auto page, co_await std::move(listing));
-  const std::string next = page.more && !page.names.empty() ? page.names.back() : "";
-  auto headers = text_headers();
-  if (page.stale) registry::add_stale_headers(headers, *page.stale);
-  auto json = listing_json(exchange.request(), asked, page.names, next);
-  co_return co_await exchange.reply(200, std::move(headers), std::move(json));
+  KR_CO_TRY(const auto page, co_await list_tags(*deps_.catalog, std::move(prefix), asked.offset, asked.paged ? asked.limit : kUnpagedMax, consistency));
+  co_return co_await reply_listing(exchange, asked, page);
 }
 
 net::Task<> Handlers::replicate(http::Exchange& exchange) {
   KR_CO_TRY(auto tag, tag_of(exchange));
-  auto reading = deps_.catalog->tag(tag, Consistency::kStrict);
-  KR_CO_TRY(const auto found, co_await std::move(reading));
+  KR_CO_TRY(const auto found, co_await deps_.catalog->tag(tag, Consistency::kStrict));
   if (!found.value) co_return co_await exchange.reply(404);
   if (deps_.replicate) {
     KR_CO_CHECK(co_await deps_.replicate(std::move(tag)));
@@ -271,8 +264,7 @@ net::Task<> Handlers::duplicate_put(http::Exchange& exchange) {
   KR_CO_TRY(const auto stands, co_await deps_.catalog->tag(tag, Consistency::kStrict));
   if (stands.value && stands.value->digest == digest) co_return co_await exchange.reply(200);
   const Precondition none;
-  auto putting = deps_.catalog->put(tag_push(exchange, std::move(tag), digest, none));
-  auto outcome = co_await std::move(putting);
+  auto outcome = co_await deps_.catalog->put(tag_push(exchange, std::move(tag), digest, none));
   // A neighbour sends its duplicate again after 429, 502, 503 and 504, and not after the 500 that says the same to whoever puts a tag
   // (uber/kraken build-index/tagclient/client.go DuplicatePut, utils/httputil/httputil.go retryableCodes).
   if (outcome && outcome->what == PutOutcome::What::kReferencesMissing)

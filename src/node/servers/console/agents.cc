@@ -1,19 +1,15 @@
 #include "src/node/servers/console/agents.h"
 
 #include <algorithm>
-#include <cctype>
 #include <map>
 #include <nlohmann/json.hpp>
+
+#include "src/base/text.h"
 
 namespace kraken::console {
 namespace {
 
 constexpr std::size_t kListedMax = 100;
-
-bool contains_ignoring_case(const std::string& text, const std::string& part) {
-  const auto lower = [](unsigned char c) { return std::tolower(c); };
-  return part.empty() || !std::ranges::search(text, part, {}, lower, lower).empty();
-}
 
 nlohmann::ordered_json row_of(const admin::AgentSeen& agent, const std::string& node) {
   const double heard = std::chrono::duration<double>(agent.heard).count();
@@ -35,8 +31,9 @@ nlohmann::ordered_json row_of(const admin::AgentSeen& agent, const std::string& 
 using json = nlohmann::ordered_json;
 
 json find_agents(std::vector<admin::AgentSeen> agents, const std::string& node, const std::string& search) {
+  const std::string part = lower_case(search);
   std::erase_if(agents, [&](const admin::AgentSeen& agent) {
-    return !contains_ignoring_case(agent.name, search) && !contains_ignoring_case(agent.address, search);
+    return !lower_case(agent.name).contains(part) && !lower_case(agent.address).contains(part);
   });
   json rows = json::array();
   for (const bool is_healthy : {false, true})

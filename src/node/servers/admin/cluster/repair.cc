@@ -1,7 +1,6 @@
 #include "src/node/servers/admin/cluster/repair.h"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <set>
 
@@ -11,6 +10,8 @@
 #include "src/node/servers/admin/cluster/repair_jobs.h"
 #include "src/api/admin.h"
 #include "src/api/binder.h"
+#include "src/base/number.h"
+#include "src/base/text.h"
 #include "src/node/health/repair_status.h"
 #include "src/node/blobs/upkeep/scrubber.h"
 #include "src/node/work/routes.h"
@@ -32,11 +33,7 @@ struct Place {
 };
 using Cursor = std::map<std::string, Place>;
 
-std::uint64_t number(std::string_view text) {
-  std::uint64_t value = 0;
-  std::from_chars(text.data(), text.data() + text.size(), value);
-  return value;
-}
+std::uint64_t number(std::string_view text) { return parse_number<std::uint64_t>(text).value_or(0); }
 
 std::string text_of(const Cursor& cursor) {
   std::string out;
@@ -46,9 +43,7 @@ std::string text_of(const Cursor& cursor) {
 
 Cursor cursor_of(std::string_view text) {
   Cursor cursor;
-  while (!text.empty()) {
-    const std::string_view one = text.substr(0, text.find(','));
-    text.remove_prefix(std::min(text.size(), one.size() + 1));
+  for (const std::string_view one : split(text, ',')) {
     const std::size_t equals = one.rfind('=');
     const std::size_t dot = one.rfind('.');
     if (equals == std::string_view::npos || dot == std::string_view::npos || dot < equals) continue;

@@ -3,13 +3,13 @@
 #include <fmt/chrono.h>
 
 #include <algorithm>
-#include <cctype>
 
 #include "http/request_info.h"
 #include "http/rules.h"
 #include "src/api/binder.h"
 #include "src/api/teams.h"
 #include "src/base/human.h"
+#include "src/base/text.h"
 #include "src/node/catalog/lookup.h"
 #include "src/node/catalog/undelete.h"
 #include "src/node/upkeep/repository_size.h"
@@ -28,17 +28,14 @@ using metadata::state::kPageMax;
 
 constexpr int kScansMax = 200;  // of up to kPageMax names each, per request
 
-/// The size of a page.
+/// Returns the size of a page.
 Result<std::uint32_t> limit_of(const Search& search) {
   if (search.limit == 0 || search.limit > kPageMax)
     return fail(Code::kInvalidArgument, "limit must be from 1 to {}", kPageMax);
   return static_cast<std::uint32_t>(search.limit);
 }
 
-bool matches(const Search& search, const std::string& name) {
-  const auto same = [](unsigned char a, unsigned char b) { return std::tolower(a) == std::tolower(b); };
-  return std::search(name.begin(), name.end(), search.q.begin(), search.q.end(), same) != name.end();
-}
+bool matches(const Search& search, const std::string& name) { return lower_case(name).contains(lower_case(search.q)); }
 
 api::TagChange change_of(const metadata::state::TagChange& change) {
   api::TagChange out{.by = api::unless_empty(change.actor)};
@@ -118,7 +115,7 @@ net::Task<api::TagList> list_newest_tags(Catalog& catalog, Repository repository
   co_return list;
 }
 
-/// Without the platforms of an index and the attachments of an image, which appear with those.
+/// Leaves out the platforms of an index and the attachments of an image, which appear with those.
 net::Task<api::UntaggedList> list_untagged(Catalog& catalog, Search search) {
   KR_CO_TRY(const Repository repository, Repository::parse(search.name));
   KR_CO_CHECK(limit_of(search));
