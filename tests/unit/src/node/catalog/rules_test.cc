@@ -146,7 +146,7 @@ struct SwitchedQuota final : QuotaPort {
 
 class TagRules : public testing::TestWithParam<std::size_t> {
  protected:
-  TagRules() {
+  explicit TagRules(Consistency consistency = Consistency::kStrict) : consistency_(consistency) {
     http::Router router;
     registry::add_routes(router, registry_.interfaces(store_, blobs_), registry::Mode::kPushPull);
     build_index::add_routes(router, {.catalog = &catalog_, .store = &store_, .origin_address = ""});
@@ -196,7 +196,7 @@ class TagRules : public testing::TestWithParam<std::size_t> {
                                                                                      layout, std::move(lagging)));
   }
   Policy make_policy() {
-    Policy policy{.write_through = true, .quotas = &quota_};
+    Policy policy{.consistency = consistency_, .write_through = true, .quotas = &quota_};
     policy.protects = [this](const Repository&, const std::optional<TagName>&) {
       return Protection{is_protected_, is_protected_};
     };
@@ -209,6 +209,7 @@ class TagRules : public testing::TestWithParam<std::size_t> {
     co_return fail(Code::kNotFound, "no such blob");
   }
 
+  const Consistency consistency_;
   const std::string remote_ = "tokyo";
   const std::string webhook_ = std::string(state::kNotified) + "ci";
   std::atomic<bool> is_protected_ = false, has_listeners_ = false;
@@ -216,7 +217,8 @@ class TagRules : public testing::TestWithParam<std::size_t> {
   net::Loop loop_;
   net::Workers workers_;
   metadata::test::FakePort port_{metadata::Shards::make(2).value()};
-  metadata::Client client_{port_, port_.shards(), port_.blocks, {.clock = &system_clock()}};
+  metadata::Client client_{
+      port_, port_.shards(), port_.blocks, {.election_max = std::chrono::milliseconds(10), .clock = &system_clock()}};
   registry::test::RecordedBlobs blobs_{client_};
   LaggingBackend* backend_ = nullptr;
   const backend::Backends backends_ = make_backends();
@@ -312,8 +314,37 @@ TEST_P(TagRules, AReadIsStrictUnlessItAsksForAReplicasValue) {
   EXPECT_EQ(api().read(to_old(), "").status, 503);
 }
 
-INSTANTIATE_TEST_SUITE_P(EachApi, TagRules, testing::Range<std::size_t>(0, kApis.size()),
-                         [](const auto& one) { return std::string(kApis.at(one.param).name); });
+class TagRulesWithoutQuorum : public TagRules {
+ protected:
+  TagRulesWithoutQuorum() : TagRules(Consistency::kWithoutQuorum) {}
+
+  void lose_quorum() {
+    port_.set_stale(7, std::chrono::seconds(5));
+    port_.set_down(true);
+  }
+};
+
+TEST_P(TagRulesWithoutQuorum, APullGetsAReplicasValueOnlyWhileNoQuorumResponds) {
+  push_both();
+  EXPECT_EQ(api().read(to_old(), "").header("Kraken-Stale"), "");
+  lose_quorum();
+  const Reply reply = api().read(to_old(), "");
+  EXPECT_EQ(reply.status, api().reads_stale ? 200 : 503);
+  EXPECT_EQ(reply.header("Kraken-Stale"), api().reads_stale ? "age=5.000, index=7" : "");
+}
+
+TEST_P(TagRulesWithoutQuorum, ATagThatAReplicaLacksIsNotReportedAsMissing) {
+  push_both();
+  EXPECT_TRUE(succeeded(api().remove(to_old())));
+  EXPECT_EQ(api().read(to_old(), "").status, 404);
+  lose_quorum();
+  EXPECT_EQ(api().read(to_old(), "").status, 503);
+}
+
+std::string api_name(const testing::TestParamInfo<std::size_t>& one) { return kApis.at(one.param).name; }
+
+INSTANTIATE_TEST_SUITE_P(EachApi, TagRules, testing::Range<std::size_t>(0, kApis.size()), api_name);
+INSTANTIATE_TEST_SUITE_P(EachApi, TagRulesWithoutQuorum, testing::Range<std::size_t>(0, kApis.size()), api_name);
 
 }  // namespace
 }  // namespace kraken::catalog
