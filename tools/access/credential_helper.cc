@@ -15,8 +15,7 @@ Result<nlohmann::json> credentials_for(const std::string& server) {
   const std::string address = server.substr(server.contains("://") ? server.find("://") + 3 : 0);
   const auto target = client::parse_target(address.substr(0, address.find('/')), 0);
   auto login = target ? saved_login(target->host, target->port) : std::nullopt;
-  // Clients know this sentence, and go on without credentials.
-  if (!login) return fail(Code::kNotFound, "credentials not found in native keychain");
+  if (!login) return fail(Code::kNotFound, "{}", kCredentialsNotFound);
   KR_CHECK(refresh(*login));
   const auto [user, password] = login->basic();
   return nlohmann::json{{"ServerURL", server}, {"Username", user}, {"Secret", password}};

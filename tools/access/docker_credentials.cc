@@ -3,15 +3,17 @@
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
-#include <nlohmann/json.hpp>
 
 #include "config/host.h"
 #include "src/base/file.h"
+#include "src/base/json_fields.h"
+#include "src/base/text.h"
 #include "src/core/base64.h"
 #include "src/core/json_text.h"
 #include "src/net/deadline.h"
 #include "src/net/loop.h"
 #include "src/net/program.h"
+#include "tools/access/credential_helper.h"
 
 namespace kraken::tools {
 namespace {
@@ -31,20 +33,39 @@ std::vector<std::string> credential_files() {
   return files;
 }
 
-std::string ask_helper(const std::string& helper, const std::string& server) {
+struct HelperLogin {
+  std::string user{}, secret{};
+  void fields(this auto& s, auto each) {
+    each("Username", s.user, Presence::kNullable);
+    each("Secret", s.secret, Presence::kNullable);
+  }
+};
+
+/// Returns USER:PASSWORD in base64, or empty text if the helper says that it has none. Errors never quote its output,
+/// which may hold a secret.
+Result<std::string> ask_helper(const std::string& helper, const std::string& server) {
+  const std::string program = "docker-credential-" + helper;
+  const auto failed = [&](const std::string& why) {
+    return fail(Code::kIo, "cannot get the login for {0} from {1}: {2}; run `echo {0} | {1} get` to see why", server,
+                program, why);
+  };
   net::Loop loop("helper");
-  auto asking = net::run_program({"docker-credential-" + helper, "get"}, server);
-  const auto ended = net::block_on(loop.executor(), net::with_deadline(std::chrono::minutes(1), std::move(asking)));
-  const json answer = json::parse(ended && ended->code == 0 ? ended->output : "", nullptr, false);
-  const std::string secret = text_at(answer, "Secret");
-  return secret.empty() ? "" : base64(text_at(answer, "Username") + ":" + secret);
+  auto asking = net::with_deadline(std::chrono::minutes(1), net::run_program({program, "get"}, server));
+  const auto ended = net::block_on(loop.executor(), std::move(asking));
+  if (!ended) return failed(ended.error().detail);
+  if (trim(ended->output, " \t\r\n") == kCredentialsNotFound) return std::string();
+  if (ended->code != 0) return failed(fmt::format("it exited with code {}", ended->code));
+  const auto login = parse_message<HelperLogin>(ended->output);
+  if (!login) return failed("its output is invalid");
+  // Some helpers succeed with an empty secret for a server that they do not know.
+  return login->secret.empty() ? std::string() : base64(login->user + ":" + login->secret);
 }
 
 /// Null if the file is absent or blank.
 Result<json> read_credential_file(const std::string& path) {
   if (std::error_code absent; !std::filesystem::exists(path, absent)) return json();
   KR_TRY(const std::string text, file::read_all(path, 1 << 20));
-  if (text.find_first_not_of(" \t\r\n") == std::string::npos) return json();
+  if (trim(text, " \t\r\n").empty()) return json();
   try {
     return json::parse(text);
   } catch (const json::parse_error& error) {  // its message may quote a password
@@ -64,12 +85,12 @@ std::size_t closeness(std::string_view key, const std::string& server, const std
 }
 
 /// USER:PASSWORD in base64, or empty.
-std::string find_in(const json& settings, const std::string& server, const std::string& repository) {
-  if (!settings.is_object()) return {};
+Result<std::string> find_in(const json& settings, const std::string& server, const std::string& repository) {
+  if (!settings.is_object()) return std::string();
   if (const std::string helper = text_at(settings.value("credHelpers", json()), server); !helper.empty())
     return ask_helper(helper, server);
   const json logins = settings.value("auths", json());
-  if (!logins.is_object()) return {};
+  if (!logins.is_object()) return std::string();
   const json* closest = nullptr;
   std::size_t best = 0;
   for (auto entry = logins.begin(); entry != logins.end(); ++entry) {
@@ -77,12 +98,13 @@ std::string find_in(const json& settings, const std::string& server, const std::
     if (rank > best) closest = &entry.value();
     best = std::max(best, rank);
   }
-  if (closest == nullptr) return {};
+  if (closest == nullptr) return std::string();
   if (std::string both = text_at(*closest, "auth"); !both.empty()) return both;
   if (const std::string password = text_at(*closest, "password"); !password.empty())
     return base64(text_at(*closest, "username") + ":" + password);
   const std::string store = text_at(settings, "credsStore");
-  return store.empty() ? "" : ask_helper(store, server);
+  if (store.empty()) return std::string();
+  return ask_helper(store, server);
 }
 
 }  // namespace
@@ -92,8 +114,10 @@ Result<std::optional<Login>> docker_login(const client::Target& registry, const 
   const std::string server = registry.port == 443 ? registry.host : with_port;
   for (const std::string& path : credential_files()) {
     KR_TRY(const json settings, read_credential_file(path));
-    std::string password = find_in(settings, server, repository);
-    if (password.empty() && server != with_port) password = find_in(settings, with_port, repository);
+    KR_TRY(std::string password, find_in(settings, server, repository));
+    if (password.empty() && server != with_port) {
+      KR_TRY(password, find_in(settings, with_port, repository));
+    }
     if (password.empty()) continue;
     Login login{.host = registry.host, .authorization = "Basic " + password, .ca = {}, .port = registry.port};
     for (const char* tool : {"containers", "docker"}) {

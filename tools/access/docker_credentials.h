@@ -8,7 +8,8 @@
 
 namespace kraken::tools {
 
-/// None if they have nothing for that repository or its registry. A file that cannot be read or parsed is an error.
+/// Returns no login if they have nothing for that repository or its registry. It is an error if a file cannot be read
+/// or parsed, or if a credential helper is missing, hangs or fails.
 Result<std::optional<Login>> docker_login(const client::Target& registry, const std::string& repository);
 
 }  // namespace kraken::tools

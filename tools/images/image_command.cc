@@ -44,8 +44,9 @@ std::uint16_t port_of(const Target& registry, const std::string& repository, std
     const bool may_have_agent = usual == ports.agent && !ports.is_load_balancer(login->port);
     return may_have_agent ? usual : login->port;
   }
-  const auto saved = docker_login({host, kHttpsPort}, repository);  // connect_registry reports an error
-  const bool may_be_https = registry.scheme == client::Scheme::kHttps || (saved && saved->has_value());
+  // An error may hide a login for that port, and connect_registry reports it.
+  const auto saved = docker_login({host, kHttpsPort}, repository);
+  const bool may_be_https = registry.scheme == client::Scheme::kHttps || !saved || saved->has_value();
   return may_be_https && !Caller().accepts({host, usual}, std::chrono::seconds(2)) ? kHttpsPort : usual;
 }
 

@@ -12,8 +12,14 @@ namespace {
 
 class DockerLoginTest : public testing::Test {
  protected:
-  DockerLoginTest() { ::setenv("DOCKER_CONFIG", folder_.path().c_str(), 1); }
-  ~DockerLoginTest() override { ::unsetenv("DOCKER_CONFIG"); }
+  DockerLoginTest() {
+    ::setenv("DOCKER_CONFIG", folder_.path().c_str(), 1);
+    ::setenv("PATH", folder_.path().c_str(), 1);
+  }
+  ~DockerLoginTest() override {
+    ::unsetenv("DOCKER_CONFIG");
+    ::setenv("PATH", usual_path_.c_str(), 1);
+  }
 
   /// USER:PASSWORD for registry.test:5000/team/app, "none", or the error.
   std::string found_in(const std::string& text) const {
@@ -27,8 +33,13 @@ class DockerLoginTest : public testing::Test {
   std::string found_under(const std::string& key) const {
     return found_in(R"({"auths": {")" + key + R"(": {"auth": "YTpi"}}})");
   }
+  std::string found_by_helper(const std::string& script) const {
+    EXPECT_TRUE(file::replace(folder_.path() / "docker-credential-test", "#!/bin/sh\n" + script + "\n", 0755));
+    return found_in(R"({"credHelpers": {"registry.test:5000": "test"}})");
+  }
 
   const kraken::test::TemporaryFolder folder_;
+  const std::string usual_path_ = std::getenv("PATH") != nullptr ? std::getenv("PATH") : "/usr/bin:/bin";
 };
 
 TEST_F(DockerLoginTest, TakesEveryFormOfTheKey) {
@@ -53,6 +64,24 @@ TEST_F(DockerLoginTest, ASyntaxErrorIsNamedWithoutItsText) {
   EXPECT_THAT(found_in("{\"auths\": {\n\"x\": {\"password\": \"hunter\n}}}"),
               testing::AllOf(testing::HasSubstr("config.json:2 "), testing::Not(testing::HasSubstr("hunter"))));
   EXPECT_EQ(found_in("\n"), "none");
+}
+
+TEST_F(DockerLoginTest, AHelperGivesALoginOrSaysThatItHasNone) {
+  EXPECT_EQ(found_by_helper(R"(echo '{"Username": "a", "Secret": "b"}')"), "a:b");
+  EXPECT_EQ(found_by_helper("echo credentials not found in native keychain; exit 1"), "none");
+  EXPECT_EQ(found_by_helper(R"(echo '{"Username": "", "Secret": ""}')"), "none");
+}
+
+TEST_F(DockerLoginTest, AHelperThatFailsIsNamedWithoutItsOutput) {
+  for (const char* script : {"echo hunter; exit 1", "echo hunter", R"(echo '{"Secret": "hunter"}'; exit 1)", "exit 0"})
+    EXPECT_THAT(found_by_helper(script), testing::AllOf(testing::HasSubstr("docker-credential-test"),
+                                                        testing::Not(testing::HasSubstr("hunter"))))
+        << script;
+}
+
+TEST_F(DockerLoginTest, AMissingHelperIsNamed) {
+  EXPECT_THAT(found_in(R"({"auths": {"registry.test:5000": {}}, "credsStore": "absent"})"),
+              testing::HasSubstr("docker-credential-absent not found"));
 }
 
 }  // namespace
