@@ -8,13 +8,12 @@
 #include <algorithm>
 #include <cstdlib>
 #include <iostream>
-#include <nlohmann/json.hpp>
 
 #include "config/host.h"
 #include "src/base/file.h"
+#include "src/base/json_fields.h"
 #include "src/base/secret.h"
 #include "src/core/base64.h"
-#include "src/core/json_text.h"
 #include "src/net/identity.h"
 #include "tools/host_config.h"
 
@@ -32,26 +31,21 @@ bool is_at(const Login& login, std::string_view host) {
   return config::likeness(login.host, host) == config::Likeness::kSame;
 }
 
-/// The latest stands at the top level of the file, and the rest under "others".
+/// The latest login stands at the top level of the file, and has the others.
+struct SavedLogin : Login {
+  std::vector<SavedLogin> others{};
+
+  void fields(this auto& s, auto each) {
+    KR_ADDED(host, port, cluster, authorization, ca)
+    KR_SPARSE(token_endpoint, client_id, client_secret, refresh_token, others)
+  }
+};
+
 Result<std::string> write_logins(const std::vector<Login>& logins) {
   KR_TRY(const auto path, login_file());
-  nlohmann::json all = nlohmann::json::array();
-  for (const Login& login : logins) {
-    all.push_back({{"host", login.host},
-                   {"port", login.port},
-                   {"cluster", login.cluster},
-                   {"authorization", login.authorization},
-                   {"ca", login.ca}});
-    if (login.client_id.empty()) continue;
-    all.back().update({{"token_endpoint", login.token_endpoint},
-                       {"client_id", login.client_id},
-                       {"client_secret", login.client_secret},
-                       {"refresh_token", login.refresh_token}});
-  }
-  nlohmann::json saved = all.front();
-  all.erase(0);
-  if (!all.empty()) saved["others"] = std::move(all);
-  KR_CHECK(file::replace(path, saved.dump(2) + "\n", 0600));
+  SavedLogin saved{logins.front()};
+  for (std::size_t i = 1; i < logins.size(); ++i) saved.others.push_back(SavedLogin{logins[i]});
+  KR_CHECK(file::replace(path, message_text(saved, 2) + "\n", 0600));
   return path.string();
 }
 
@@ -159,19 +153,10 @@ Result<UniqueFd> lock_login() {
 
 std::vector<Login> saved_logins() {
   const auto path = login_file();
-  const auto saved =
-      nlohmann::json::parse(path ? file::read_all(*path, kLoginBytesMax).value_or("") : "", nullptr, false);
-  std::vector<Login> logins;
-  const auto add = [&](const nlohmann::json& one) {
-    if (!one.is_object()) return;
-    const nlohmann::json port = one.value("port", nlohmann::json());
-    logins.push_back(
-        {text_at(one, "host"), text_at(one, "authorization"), text_at(one, "ca"), text_at(one, "token_endpoint"),
-         text_at(one, "client_id"), text_at(one, "refresh_token"), text_at(one, "client_secret"),
-         port.is_number_unsigned() ? port.get<std::uint16_t>() : std::uint16_t{0}, text_at(one, "cluster")});
-  };
-  add(saved);
-  if (saved.contains("others")) std::for_each(saved["others"].begin(), saved["others"].end(), add);
+  const auto saved = parse_message<SavedLogin>(path ? file::read_all(*path, kLoginBytesMax).value_or("") : "");
+  if (!saved) return {};
+  std::vector<Login> logins(1, *saved);
+  logins.insert(logins.end(), saved->others.begin(), saved->others.end());
   return logins;
 }
 

@@ -8,6 +8,7 @@
 #include "http/client.h"
 #include "http/url.h"
 #include "src/api/registry.h"
+#include "src/base/json_fields.h"
 #include "src/base/printable.h"
 #include "src/base/rng.h"
 #include "src/core/base64.h"
@@ -24,6 +25,11 @@ namespace kraken::tools {
 namespace {
 
 using namespace std::chrono_literals;
+
+struct ExchangedTokens {
+  std::string token{}, refresh_token{};
+  void fields(this auto& s, auto each) { KR_NULLABLE(token, refresh_token) }
+};
 
 class Provider {
  public:
@@ -140,10 +146,10 @@ Result<std::string> get_as(const Login& login, std::string target, const char* u
 Result<std::string> exchange(Login& login) {
   KR_TRY(const std::string body, get_as(login, fmt::format("{}?offline_token=true", api::kCredentials.token.path),
                                         "authentication is disabled"));
-  const auto granted = nlohmann::json::parse(body, nullptr, false);
-  if (const std::string credential = text_at(granted, "refresh_token"); !credential.empty())
-    login.authorization = "Basic " + base64(login.basic().first + ":" + credential);
-  const auto claims = access::unverified_claims(text_at(granted, "token"));
+  const auto granted = parse_message<ExchangedTokens>(body).value_or(ExchangedTokens());
+  if (!granted.refresh_token.empty())
+    login.authorization = "Basic " + base64(login.basic().first + ":" + granted.refresh_token);
+  const auto claims = access::unverified_claims(granted.token);
   login.cluster = text_at(claims, "aud");
   return access::Subject::parse(text_at(claims, "sub")).name;
 }

@@ -2,8 +2,7 @@
 
 #include <fcntl.h>
 
-#include <nlohmann/json.hpp>
-
+#include "src/base/json_fields.h"
 #include "src/core/manifest.h"
 #include "src/net/program.h"
 #include "tools/client/image_choice.h"
@@ -14,30 +13,44 @@
 namespace kraken::client {
 namespace {
 
+struct SavedImage {
+  std::string config{};
+  std::vector<std::string> names{}, layers{};
+  void fields(this auto& s, auto each) {
+    each("Config", s.config, Presence::kRequired);
+    each("RepoTags", s.names, Presence::kNullable);
+    each("Layers", s.layers, Presence::kNullable);
+  }
+};
+
+/// This is the manifest.json of `docker save`.
+struct SavedImages {
+  std::vector<SavedImage> all{};
+  std::vector<SavedImage> wire() const { return all; }
+  static Result<SavedImages> from_wire(std::vector<SavedImage> images) { return SavedImages{std::move(images)}; }
+};
+
 /// The paths of the chosen image's config and layers.
 Result<std::vector<artifact::File>> saved_files(const std::string& text, const ImageCandidate& destination,
-                                                const std::string& selected) try {
-  const auto images = nlohmann::json::parse(text);
+                                                const std::string& selected) {
+  const auto saved = parse_message<SavedImages>(text);
+  if (!saved) return fail(Code::kInvalidArgument, "the archive's manifest.json is not from `docker save`");
+  const std::vector<SavedImage>& images = saved->all;
   std::vector<ImageCandidate> candidates;
   std::vector<std::size_t> positions;  // of each candidate in `images`
   for (std::size_t i = 0; i < images.size(); ++i) {
     const std::string id = fmt::format("#{}", i + 1);
-    const auto names = images.at(i).value("RepoTags", nlohmann::json());
-    if (names.empty()) candidates.push_back({id, "", ""});
-    for (const auto& one : names) {
-      const auto name = one.get<std::string>();
+    if (images[i].names.empty()) candidates.push_back({id, "", ""});
+    for (const std::string& name : images[i].names)
       candidates.push_back({id, name.substr(0, name.rfind(':')), name.substr(name.rfind(':') + 1)});
-    }
     positions.resize(candidates.size(), i);
   }
   KR_TRY(const std::size_t chosen, choose_image(candidates, destination, selected));
-  const auto& image = images.at(positions[chosen]);
-  std::vector<artifact::File> files{{image.at("Config").get<std::string>()}};
-  for (const auto& layer : image.at("Layers")) files.push_back({layer.get<std::string>()});
+  const SavedImage& image = images[positions[chosen]];
+  std::vector<artifact::File> files{{image.config}};
+  for (const std::string& layer : image.layers) files.push_back({layer});
   for (const artifact::File& file : files) KR_CHECK(artifact::check_path(file.path));
   return files;
-} catch (const nlohmann::json::exception&) {
-  return fail(Code::kInvalidArgument, "the archive's manifest.json is not from `docker save`");
 }
 
 Result<std::string> layer_type(const std::filesystem::path& path) {

@@ -1,13 +1,24 @@
 #include "tools/client/target.h"
 
-#include <nlohmann/json.hpp>
-
 #include "config/host.h"
 #include "http/errors.h"
+#include "src/base/json_fields.h"
 #include "src/base/text.h"
 #include "src/net/dial.h"
 
 namespace kraken::client {
+namespace {
+
+struct RegistryErrors {
+  struct Entry {
+    std::string message{};
+    void fields(this auto& s, auto each) { KR_NULLABLE(message) }
+  };
+  std::vector<Entry> errors{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(errors) }
+};
+
+}  // namespace
 
 std::string_view prefix_of(Scheme scheme) {
   return scheme == Scheme::kHttp ? "http://" : scheme == Scheme::kHttps ? "https://" : "";
@@ -44,14 +55,9 @@ Error error_of(int status, std::string_view body, std::string_view what) {
                     what)};
   const std::string_view remedy =
       status == 401 && body.contains("authentication required") ? "; run `kraken login`, or set KRAKEN_CERT" : "";
-  const auto json = nlohmann::json::parse(body, nullptr, false);
-  if (json.is_object() && json.contains("errors") && json["errors"].is_array() && !json["errors"].empty()) {
-    const auto& first = json["errors"][0];
-    if (first.is_object() && first.contains("message") && first["message"].is_string()) {
-      return {http::code_of(status),
-              fmt::format("{}: {} ({}){}", what, first["message"].get<std::string>(), status, remedy)};
-    }
-  }
+  const auto errors = parse_message<RegistryErrors>(body).value_or(RegistryErrors()).errors;
+  if (!errors.empty() && !errors.front().message.empty())
+    return {http::code_of(status), fmt::format("{}: {} ({}){}", what, errors.front().message, status, remedy)};
   // A node says in one line what it waits for, with the remedy at the end.
   constexpr std::size_t kLineBytesMax = 1000;
   const std::string_view line = trim_end(body, "\r\n");

@@ -1,10 +1,10 @@
 #include "tools/run/kubernetes.h"
 
-#include <nlohmann/json.hpp>
 #include <thread>
 
 #include "config/values.h"
 #include "src/base/file.h"
+#include "src/base/json_fields.h"
 #include "src/base/secret.h"
 
 namespace kraken::tools {
@@ -32,6 +32,45 @@ Result<Reply> call_api_server(http::Method method, std::string target, std::stri
                                     {"Content-Type", method == http::Method::kPatch ? "application/json-patch+json"
                                                                                     : "application/json"}},
                         .body = std::move(body)});
+}
+
+struct KubernetesNode {
+  struct Metadata {
+    std::map<std::string, std::string> labels{};
+    void fields(this auto& s, auto each) { KR_NULLABLE(labels) }
+  };
+  struct Taint {
+    std::string key{};
+    void fields(this auto& s, auto each) { KR_NULLABLE(key) }
+  };
+  struct Spec {
+    std::vector<Taint> taints{};
+    void fields(this auto& s, auto each) { KR_NULLABLE(taints) }
+  };
+  Metadata metadata;
+  Spec spec;
+  void fields(this auto& s, auto each) { KR_NULLABLE(metadata, spec) }
+};
+
+struct DaemonSetStatus {
+  int desired = 0, ready = 0;
+  std::optional<std::int64_t> generation{};  // There is none until the controller has counted the workers.
+  void fields(this auto& s, auto each) {
+    each("desiredNumberScheduled", s.desired);
+    each("numberReady", s.ready);
+    each("observedGeneration", s.generation);
+  }
+};
+
+struct DaemonSet {
+  DaemonSetStatus status{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(status) }
+};
+
+Result<KubernetesNode> get_kubernetes_node(const std::string& name) {
+  KR_TRY(const Reply reply, call_api_server(http::Method::kGet, "/api/v1/nodes/" + name, {}));
+  if (reply.status != 200) return std::unexpected(error_of(reply, "node " + name));
+  return parse_message<KubernetesNode>(reply.body);
 }
 
 /// Null if it is absent.
@@ -67,28 +106,22 @@ Result<Reply> call_kubernetes(const std::string& group, const std::string& resou
 }
 
 Result<std::string> node_label(const std::string& node, const std::string& key) {
-  KR_TRY(const Reply reply, call_api_server(http::Method::kGet, "/api/v1/nodes/" + node, {}));
-  if (reply.status != 200) return std::unexpected(error_of(reply, "node " + node));
-  const auto labels = field_at(nlohmann::json::parse(reply.body, nullptr, false), "/metadata/labels");
-  if (!labels.contains(key) || !labels[key].is_string())
-    return fail(Code::kNotFound, "node {} has no label {}", node, key);
-  return labels[key].get<std::string>();
+  KR_TRY(const KubernetesNode found, get_kubernetes_node(node));
+  if (!found.metadata.labels.contains(key)) return fail(Code::kNotFound, "node {} has no label {}", node, key);
+  return found.metadata.labels.at(key);
 }
 
 Result<> remove_taint(const std::string& node, const std::string& key) {
   if (node.empty()) return fail(Code::kInvalidArgument, "set HOST_NAME to the name of the Kubernetes node");
-  const std::string target = "/api/v1/nodes/" + node;
-  KR_TRY(const Reply reply, call_api_server(http::Method::kGet, target, {}));
-  if (reply.status != 200) return std::unexpected(error_of(reply, "node " + node));
-  const auto taints = field_at(nlohmann::json::parse(reply.body, nullptr, false), "/spec/taints");
+  KR_TRY(const KubernetesNode found, get_kubernetes_node(node));
   nlohmann::json patch;
-  for (std::size_t i = taints.size(); i-- > 0;) {
-    if (field_at(taints[i], "/key") != key) continue;
+  for (std::size_t i = found.spec.taints.size(); i-- > 0;) {
+    if (found.spec.taints[i].key != key) continue;
     patch.push_back({{"op", "test"}, {"path", fmt::format("/spec/taints/{}/key", i)}, {"value", key}});
     patch.push_back({{"op", "remove"}, {"path", fmt::format("/spec/taints/{}", i)}});
   }
   if (patch.empty()) return {};
-  KR_TRY(const Reply patched, call_api_server(http::Method::kPatch, target, patch.dump()));
+  KR_TRY(const Reply patched, call_api_server(http::Method::kPatch, "/api/v1/nodes/" + node, patch.dump()));
   if (patched.status != 200) return std::unexpected(error_of(patched, "node " + node));
   return {};
 }
@@ -98,12 +131,12 @@ Result<std::vector<std::string>> wait_for_daemon_set(const std::string& name, Du
   const MonotonicTime start = system_clock().monotonic();
   for (;;) {
     KR_TRY(const Reply reply, call_kubernetes("apis/apps/v1", "daemonsets/" + name));
-    const auto set = nlohmann::json::parse(reply.body, nullptr, false);
-    if (reply.status != 200 || !set.contains("status")) return std::unexpected(error_of(reply, name));
-    const int missing = set["status"].value("desiredNumberScheduled", 0) - set["status"].value("numberReady", 0);
+    const auto set = parse_message<DaemonSet>(reply.body);
+    if (reply.status != 200 || !set) return std::unexpected(error_of(reply, name));
+    const int missing = set->status.desired - set->status.ready;
     const Duration waited = system_clock().monotonic() - start;
     KR_TRY(const auto silent, waited > kAcknowledgeMax ? silent_workers(name) : std::vector<std::string>());
-    if (missing <= std::ssize(silent) && set["status"].contains("observedGeneration")) return silent;
+    if (missing <= std::ssize(silent) && set->status.generation) return silent;
     if (waited > timeout)
       return fail(Code::kDeadlineExceeded, "{} pods of {} are not ready; see their logs", missing, name);
     std::this_thread::sleep_for(std::chrono::seconds(1));
