@@ -4,12 +4,12 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdlib>
-#include <ranges>
 #include <sstream>
 
 #include "config/values.h"
 #include "src/base/assert.h"
 #include "src/base/build_info.h"
+#include "src/base/text.h"
 #include "tools/admin_session.h"
 #include "tools/image_names.h"
 
@@ -112,7 +112,7 @@ std::string action_help(const CLI::App& app, const ActionHelp& action) {
 Option with_type(DeclaredCommand& owner, CLI::Option& option, const arg::Type& type) {
   option.type_name(std::string(type.name));
   std::vector<std::string> choices;
-  for (const auto choice : std::views::split(type.choices, ',')) choices.emplace_back(choice.begin(), choice.end());
+  for (const std::string_view choice : split(type.choices, ',')) choices.emplace_back(choice);
   if (!choices.empty()) option.check(CLI::IsMember(choices));
   if (type.check != nullptr)
     option.check([check = type.check](const std::string& value) {
@@ -205,7 +205,6 @@ CLI::App& innermost(CLI::App& app) {
 
 Option Option::required() const { return {*owner_, *option_->required()}; }
 Option Option::shows_default() const { return {*owner_, *option_->capture_default_str()}; }
-Option Option::shows_default(const std::string& value) const { return {*owner_, *option_->default_str(value)}; }
 Option Option::named(const std::string& value_name) const { return {*owner_, *option_->type_name(value_name)}; }
 Option Option::environment(const std::string& variable) const { return {*owner_, *option_->envname(variable)}; }
 Option Option::under(const std::string& heading) const { return {*owner_, *option_->group(heading)}; }

@@ -5,8 +5,8 @@
 
 namespace kraken::tools {
 
-/// A file that has an `agent` section, or none of a node's, is an agent's; of stock's keys, which each of both takes or
-/// warns of, more mean something to whose file it is.
+/// A file is an agent's if it has an `agent` section, or none of a node's. Both accept Uber Kraken's keys, so such a
+/// file belongs to the one that uses more of them.
 bool is_agents_file(const config::LoadOptions& options);
 
 }  // namespace kraken::tools

@@ -9,6 +9,7 @@
 #include "src/api/teams.h"
 #include "src/base/build_info.h"
 #include "src/base/json_fields.h"
+#include "src/base/text.h"
 #include "tools/ports.h"
 
 namespace kraken::tools {
@@ -81,8 +82,7 @@ class Document {
           {"content", content_of("text/plain", schema_of<std::string>())}}}};
     if (!route.ports.overlaps({api::kRegistryPort, api::kTeamsPort}))
       operation["servers"] = Json::array({server(Ports().admin)});
-    std::string method(http::name_of(api::Request(route).method));
-    std::ranges::transform(method, method.begin(), [](unsigned char c) { return std::tolower(c); });
+    const std::string method = lower_case(http::name_of(api::Request(route).method));
     return paths[path][method] = std::move(operation);
   }
 

@@ -65,7 +65,6 @@ class Option {
   Option required() const;
   /// The help shows the member's present value.
   Option shows_default() const;
-  Option shows_default(const std::string& value) const;
   Option named(const std::string& value_name) const;
   /// `T` is int, unsigned or double.
   template <class T>

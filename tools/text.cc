@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "src/base/printable.h"
+#include "src/base/text.h"
 
 namespace kraken::tools {
 
@@ -16,8 +17,7 @@ std::string format_table(const Rows& rows) {
   for (const auto& row : rows) {
     std::string line;
     for (std::size_t i = 0; i < row.size(); ++i) line += fmt::format("{:<{}}  ", printable(row[i]), widths[i]);
-    line.erase(line.find_last_not_of(' ') + 1);
-    out += line + "\n";
+    append_to(out, "{}\n", trim_end(line, " "));
   }
   return out;
 }

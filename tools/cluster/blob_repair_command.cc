@@ -60,7 +60,7 @@ void replace_if_waiting(StatusSession& cluster, const BlobRepairArguments& argum
   if (replaced) fmt::print(stderr, "kraken: {}", *replaced);
 }
 
-/// Until it is done, or nothing has moved for as long as the words allow.
+/// Until it is done, or nothing has moved for as long as --patience allows.
 Outcome follow_repair(StatusSession& cluster, const BlobRepairArguments& arguments, std::string cursor, Printer& out) {
   const bool terminal = ::isatty(STDERR_FILENO) == 1;
   std::size_t made = 0, deleted = 0, failed = 0;

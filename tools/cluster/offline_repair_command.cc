@@ -50,7 +50,7 @@ class OfflineOutput final : public offline_repair::Listener {
 
   void lost(const Digest& digest) override {
     out_.emit(only_as_text(fmt::format("content: {}, lost\n", digest.hex())));
-    lost_.push_back(digest.hex());
+    if (out_.format() == Output::kJson) lost_.push_back(digest.hex());
   }
 
   void warn(const std::string& text) override { fmt::print(stderr, "kraken: warning: {}\n", text); }

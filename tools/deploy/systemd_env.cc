@@ -1,5 +1,7 @@
 #include "tools/deploy/systemd_env.h"
 
+#include "src/base/text.h"
+
 namespace kraken::tools::deploy {
 namespace {
 
@@ -18,7 +20,7 @@ class SystemdEnvParser {
         continue;
       }
       const std::string_view name = advance(rest_.find_first_of("=\r\n"));
-      if (take("=")) variables[std::string(name.substr(0, name.find_last_not_of(kBlanks) + 1))] = value();
+      if (take("=")) variables[std::string(trim_end(name, kBlanks))] = value();
     }
     return variables;
   }

@@ -5,6 +5,7 @@
 
 #include "src/api/messages/swarm.h"
 #include "src/api/uber.h"
+#include "src/base/text.h"
 #include "tools/admin_session.h"
 #include "tools/command.h"
 #include "tools/image_names.h"
@@ -165,7 +166,7 @@ Outcome replay_swarm(const ReplaySwarmArguments& arguments, Printer& out) {
   const auto began = std::chrono::steady_clock::now();
   std::string line;
   for (std::size_t number = 1; std::getline(file, line); ++number) {
-    if (line.find_first_not_of(" \r") == std::string::npos) continue;
+    if (trim(line, " \r").empty()) continue;
     const auto look = parse_message<agent::SwarmSample>(line);
     const auto seconds = look ? look->seconds : std::nullopt;
     if (!seconds)

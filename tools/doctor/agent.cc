@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "config/host.h"
+#include "src/api/registry.h"
 #include "tools/doctor/doctor.h"
 
 namespace kraken::doctor {
@@ -25,7 +26,8 @@ bool ask(const config::AgentConfig& config, Remote& remote, Findings& findings) 
     findings.note("agent", "not running or unreachable: " + there.error().detail);
     return false;
   }
-  const auto said = remote.get(host, config.agent.server_port, "/readiness", kReadiness);
+  const auto said =
+      remote.get(host, config.agent.server_port, std::string(api::kProbes.agent_readiness.path), kReadiness);
   if (!said) {
     findings.bad("agent", "running: " + said.error().detail);
   } else if (const std::size_t line = said->find('\n'); line != std::string::npos) {
@@ -67,7 +69,7 @@ void check_cluster(const config::AgentConfig& config, Remote& remote, Findings& 
 }  // namespace
 
 Result<std::string> agent_metrics(Remote& remote, const config::AgentConfig& config) {
-  return remote.get(own_host(config), config.agent.server_port, "/metrics", kAsk);
+  return remote.get(own_host(config), config.agent.server_port, std::string(api::kProbes.metrics.path), kAsk);
 }
 
 void examine(Remote& remote, const config::AgentConfig& config, const std::filesystem::path& root, Findings& findings) {

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "config/load.h"
+#include "src/api/registry.h"
 #include "src/base/problem_kinds.h"
 #include "src/net/own_address.h"
 #include "storage/kv/rocksdb/open.h"
@@ -56,7 +57,7 @@ class Node {
                                                node->host, node->port));
     running_ = true;
     disks_ = status->disk;
-    metrics_ = remote_.get(node->host, node->port, "/metrics", kAsk).value_or("");
+    metrics_ = remote_.get(node->host, node->port, std::string(api::kProbes.metrics.path), kAsk).value_or("");
     if (status->ready) findings_.good("node", "running and ready");
     const auto whole = remote_.status(*node, kAsk);
     if (!whole) return findings_.bad("cluster", whole.error().detail);
@@ -170,7 +171,7 @@ class Node {
         continue;
       }
       if (running_) continue;  // the node probes every port itself
-      const auto answer = remote_.get(member.host, config_.admin.port, "/livez", kAsk);
+      const auto answer = remote_.get(member.host, config_.admin.port, std::string(api::kProbes.node_livez.path), kAsk);
       answer
           ? findings_.good("node " + member.label, member.host + " is reachable")
           : findings_.note("node " + member.label,

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <ctime>
 
+#include "src/api/uber.h"
 #include "tools/doctor/doctor.h"
 #include "tools/doctor/unpacking.h"
 #include "tools/runtime/changes.h"
@@ -92,7 +93,8 @@ Result<> check_drift(Remote& remote, const runtime::HostFiles& files, std::uint1
   for (const runtime::Runtime& one : runtime::runtimes())
     if (!files.written(one.name).empty()) configured.push_back(one.name);
   if (configured.empty()) return {};
-  const auto listed = remote.get("127.0.0.1", port, "/registries", std::chrono::seconds(10));
+  const auto listed =
+      remote.get("127.0.0.1", port, std::string(api::kAgentApi.registries.path), std::chrono::seconds(10));
   KR_TRY(const auto selection, runtime::select_registries(files, port, listed, {}, true));
   KR_TRY(const auto changes, runtime::plan_changes(files, configured, &selection.mirror));
   for (const runtime::FileChange& change : changes.files)

@@ -4,6 +4,7 @@
 
 #include "src/api/messages/swarm.h"
 #include "src/api/uber.h"
+#include "src/base/text.h"
 #include "src/net/program.h"
 #include "src/registry/hub/names.h"
 #include "src/registry/oci/mirror_request.h"
@@ -280,7 +281,7 @@ Result<Digest> load_image(const ImageName& image, const std::string& runtime) {
 /// `arguments.to` is a host, and perhaps a prefix for the images' own names.
 Result<> push_all(const PushArguments& arguments, Printer& out) {
   KR_TRY(const auto images, client::images_in(arguments.from));
-  const std::string prefix = arguments.to.substr(0, arguments.to.find_last_not_of('/') + 1);
+  const std::string prefix(trim_end(arguments.to, "/"));
   std::string_view address = prefix;
   client::take_scheme(address);
   std::vector<std::string> names;

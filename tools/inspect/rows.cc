@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "src/api/admin.h"
+#include "src/base/text.h"
 #include "src/node/offline/inspect_requests.h"
 #include "storage/kv/rocksdb/open.h"
 #include "storage/kv/rocksdb/tables.h"
@@ -129,9 +130,7 @@ std::string json_text(const Json& value, int indent) {
 /// As ldb prints it.
 std::string hex_text(const Json& digits) {
   if (digits.is_null()) return "(hidden)";
-  std::string text = digits;
-  for (char& digit : text) digit = static_cast<char>(std::toupper(static_cast<unsigned char>(digit)));
-  return "0x" + text;
+  return "0x" + upper_case(digits.get<std::string>());
 }
 
 std::string row_line(const Json& row, const RowOptions& options, std::string_view separator) {

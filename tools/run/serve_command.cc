@@ -13,6 +13,7 @@
 #include "src/api/registry.h"
 #include "src/base/file.h"
 #include "src/base/private_folder.h"
+#include "src/base/text.h"
 #include "tools/caller.h"
 #include "tools/command.h"
 #include "tools/ports.h"
@@ -67,8 +68,8 @@ Result<fs::path> data_directory(const std::string& given) {
 std::string prefix_of(const std::string& mirror) {
   std::string host = mirror.substr(mirror.rfind('/') + 1);
   std::erase_if(host, [](char c) { return c == '[' || c == ']'; });
-  std::ranges::transform(host, host.begin(), [](unsigned char c) { return c == ':' ? '-' : std::tolower(c); });
-  return host;
+  std::ranges::replace(host, ':', '-');
+  return lower_case(host);
 }
 
 json node_settings(const fs::path& data, const ServeArguments& arguments) {

@@ -2,6 +2,7 @@
 
 #include <sstream>
 
+#include "src/base/text.h"
 #include "src/registry/oci/mirror_request.h"
 #include "tools/runtime/edits.h"
 
@@ -35,8 +36,7 @@ Result<Edits> edit_docker(const HostFiles& files, const std::string& main_file, 
         mirror.agent()));
   if (!mirror.registries.contains(kDockerHub)) return edits;
   KR_TRY(const std::string text, files.text_to_edit(main_file));
-  auto settings = nlohmann::ordered_json::parse(text.find_first_not_of(" \t\r\n") == std::string::npos ? "{}" : text,
-                                                nullptr, false);
+  auto settings = nlohmann::ordered_json::parse(trim(text, " \t\r\n").empty() ? "{}" : text, nullptr, false);
   if (!settings.is_object()) return fail(Code::kInvalidArgument, "{} is not a valid JSON object", main_file);
   auto& mirrors = settings["registry-mirrors"];
   if (mirrors.is_null()) mirrors = nlohmann::ordered_json::array();

@@ -30,7 +30,7 @@ struct ShowJobArguments : JobId {
 std::string time_of(std::int64_t ms) { return ms == 0 ? "-" : to_rfc3339(WallTime(std::chrono::milliseconds(ms))); }
 std::string cell(const std::string& text) { return text.empty() ? "-" : printable(text); }
 std::string title_of(const auto& job) {
-  return cell(job.kind + (job.subject.empty() ? "" : " " + pod_name(job.subject)));
+  return cell(job.kind + (job.subject.empty() ? "" : " " + quote_node(job.subject)));
 }
 
 std::string progress_of(const jobs::Record& job) {
@@ -59,7 +59,7 @@ Outcome list(const AdminSession& session) {
   Rows rows{{"SCHEDULE", "EVERY", "LAST", "NEXT"}};
   for (const jobs::ScheduleStatus& one : listing.schedules)
     rows.push_back({title_of(one), human_duration(static_cast<double>(one.interval_ms) / 1000), time_of(one.last_ms),
-                    one.paused.empty() ? time_of(one.next_ms) : "paused: " + one.paused});
+                    one.paused.empty() ? time_of(one.next_ms) : "paused: " + quote_node(one.paused)});
   return session.document("job_ls", listing, job_table(listing.jobs) + "\n" + format_table(rows));
 }
 
