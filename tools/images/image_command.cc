@@ -4,6 +4,7 @@
 
 #include "src/api/messages/swarm.h"
 #include "src/api/uber.h"
+#include "src/base/text.h"
 #include "src/net/program.h"
 #include "src/registry/hub/names.h"
 #include "src/registry/oci/mirror_request.h"
@@ -44,8 +45,9 @@ std::uint16_t port_of(const Target& registry, const std::string& repository, std
     const bool may_have_agent = usual == ports.agent && !ports.is_load_balancer(login->port);
     return may_have_agent ? usual : login->port;
   }
-  const auto saved = docker_login({host, kHttpsPort}, repository);  // connect_registry reports an error
-  const bool may_be_https = registry.scheme == client::Scheme::kHttps || (saved && saved->has_value());
+  // An error may hide a login for that port, and connect_registry reports it.
+  const auto saved = docker_login({host, kHttpsPort}, repository);
+  const bool may_be_https = registry.scheme == client::Scheme::kHttps || !saved || saved->has_value();
   return may_be_https && !Caller().accepts({host, usual}, std::chrono::seconds(2)) ? kHttpsPort : usual;
 }
 
@@ -279,7 +281,7 @@ Result<Digest> load_image(const ImageName& image, const std::string& runtime) {
 /// `arguments.to` is a host, and perhaps a prefix for the images' own names.
 Result<> push_all(const PushArguments& arguments, Printer& out) {
   KR_TRY(const auto images, client::images_in(arguments.from));
-  const std::string prefix = arguments.to.substr(0, arguments.to.find_last_not_of('/') + 1);
+  const std::string prefix(trim_end(arguments.to, "/"));
   std::string_view address = prefix;
   client::take_scheme(address);
   std::vector<std::string> names;
