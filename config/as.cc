@@ -1,9 +1,9 @@
 #include "config/as.h"
 
 #include <algorithm>
-#include <ranges>
 
 #include "config/values.h"
+#include "src/base/text.h"
 
 namespace kraken::config::as {
 namespace {
@@ -180,8 +180,8 @@ Binding separated(Binding list_binding) {
     if (tree.kind != Tree::Kind::kScalar) return read(tree, scope);
     std::string line = tree.scalar;
     std::ranges::replace_if(line, [](char c) { return c == ',' || c == '\t'; }, ' ');
-    for (const auto word : std::views::split(line, ' '))
-      if (!word.empty()) KR_CHECK(read(Tree::text(std::string(word.begin(), word.end())), scope));
+    for (const std::string_view word : split(line, ' '))
+      if (!word.empty()) KR_CHECK(read(Tree::text(std::string(word)), scope));
     return {};
   };
   return list_binding;

@@ -1,10 +1,9 @@
 #include "config/connection_string.h"
 
-#include <ranges>
-
 #include "config/host.h"
 #include "config/values.h"
 #include "src/base/number.h"
+#include "src/base/text.h"
 
 namespace kraken::config {
 namespace {
@@ -100,8 +99,7 @@ Result<MysqlServer> parse_mysql_server(std::string_view text) {
   if (server.database.empty())
     return fail(Code::kInvalidArgument, "no database name after the last /; expected {}", kForm);
   const std::string_view parameters = question == std::string_view::npos ? "" : after.substr(question + 1);
-  for (const auto part : std::views::split(parameters, '&')) {
-    const std::string_view one(part.begin(), part.end());
+  for (const std::string_view one : split(parameters, '&')) {
     const std::size_t equals = one.find('=');
     if (equals != std::string_view::npos)
       KR_CHECK(take_parameter(one.substr(0, equals), one.substr(equals + 1), server));

@@ -2,9 +2,10 @@
 
 #include <re2/re2.h>
 
-#include <ranges>
 #include <sstream>
 #include <vector>
+
+#include "src/base/text.h"
 
 namespace kraken::config {
 namespace {
@@ -21,10 +22,9 @@ Result<std::bitset<60>> parse_cron_field(const std::string& text, const CronFiel
   const auto invalid = fail(Code::kInvalidArgument, "invalid {} \"{}\"; use *, numbers from {} to {}, ranges and steps",
                             field.name, text, field.least, field.most);
   std::bitset<60> values;
-  for (const auto part : std::views::split(text, ',')) {
-    const std::string item(part.begin(), part.end());
+  for (const std::string_view item : split(text, ',')) {
     std::string from, to, every;
-    if (!re2::RE2::FullMatch(item, kItem, &from, &to, &every)) return invalid;
+    if (!re2::RE2::FullMatch(std::string(item), kItem, &from, &to, &every)) return invalid;
     const std::size_t first = from.empty() ? field.least : std::stoul(from);
     std::size_t last = from.empty() || !every.empty() ? field.most : first;
     if (!to.empty()) last = std::stoul(to);

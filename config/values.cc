@@ -8,10 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include <boost/algorithm/string/case_conv.hpp>
-#include <boost/algorithm/string/trim.hpp>
-
 #include "src/base/number.h"
+#include "src/base/text.h"
 
 namespace kraken::config {
 namespace {
@@ -48,12 +46,8 @@ constexpr Unit kTimeUnits[] = {
 constexpr std::array<Unit, 6> kByteUnits{
     {{"", 0}, {"K", 10}, {"M", 20}, {"G", 30}, {"T", 40}, {"P", 50}}};  // the size is a power of two here
 
-std::string_view trim(std::string_view text) { return boost::trim_copy_if(text, [](char c) { return c == ' ' || c == '\t'; }); }
-
-std::string upper(std::string_view text) { return boost::to_upper_copy(std::string(text), std::locale::classic()); }
-
 const Unit* time_unit(std::string_view text) {
-  std::string name = upper(trim(text));
+  std::string name = upper_case(trim(text));
   if (name.size() > 3 && name.back() == 'S') name.pop_back();  // "mins", "hours"
   const auto* unit = std::ranges::find(kTimeUnits, name, &Unit::name);
   return unit == std::end(kTimeUnits) ? nullptr : unit;
@@ -96,7 +90,7 @@ bool add_scaled(std::uint64_t& sum, std::uint64_t whole, double fraction, std::u
 }  // namespace
 
 Result<bool> parse_boolean(std::string_view text) {
-  const std::string word = upper(trim(text));
+  const std::string word = upper_case(trim(text));
   if (word == "TRUE" || word == "YES" || word == "ON") return true;
   if (word == "FALSE" || word == "NO" || word == "OFF") return false;
   return fail(Code::kInvalidArgument, "\"{}\" is neither true nor false", text);
@@ -142,7 +136,7 @@ Result<std::uint64_t> parse_bytes(std::string_view text) {
   double fraction = 0;
   std::uint64_t sum = 0;
   if (take_number(rest, whole, fraction)) {
-    std::string name = upper(trim(rest));
+    std::string name = upper_case(trim(rest));
     if (name == "B") name.clear();
     if (name.size() > 1 && name.back() == 'B') name.pop_back();
     if (name.size() > 1 && name.back() == 'I') name.pop_back();  // KiB is KB here
@@ -158,7 +152,7 @@ Result<std::uint64_t> parse_bits(std::string_view text) {
   double fraction = 0;
   std::uint64_t sum = 0;
   if (take_number(rest, whole, fraction)) {
-    std::string name = upper(trim(rest));
+    std::string name = upper_case(trim(rest));
     for (const std::string_view ending : {"BIT", "BITS", "BPS", "BIT/S", "BITS/S"}) {
       if (!name.ends_with(ending)) continue;
       name.resize(name.size() - ending.size());

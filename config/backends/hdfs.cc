@@ -2,9 +2,8 @@
 
 #include <fmt/format.h>
 
-#include <boost/algorithm/string/trim.hpp>
-
 #include "config/as.h"
+#include "src/base/text.h"
 
 namespace kraken::config {
 
@@ -23,7 +22,7 @@ Fields fields(HdfsBackend& hdfs) {
 
 BackendCheck check(HdfsBackend& hdfs, const std::string&) {
   // "/root/" and "root" are one place.
-  const std::string root = boost::trim_copy_if(hdfs.root_directory, [](char c) { return c == '/'; });
+  const std::string_view root = trim(hdfs.root_directory, "/");
   BackendCheck out{.name = fmt::format("hdfs:{}/{}", hdfs.namenodes.empty() ? "" : hdfs.namenodes.front(), root),
                    .wrong = {}};
   if (hdfs.namenodes.empty()) out.wrong.emplace_back("of type hdfs requires `namenodes`, a list of host:port");

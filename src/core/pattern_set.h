@@ -14,7 +14,7 @@ class PatternSet {
 
   /// `*` matches anything but '/', and `**` anything. Equal patterns get the same ID.
   Id add(std::string_view pattern);
-  /// The same for a pattern in which `*` matches anything.
+  /// Adds a pattern in which `*` also matches '/'.
   Id add_glob(std::string_view pattern);
   std::vector<Id> matches(std::string_view text) const;
 

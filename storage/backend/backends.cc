@@ -114,14 +114,14 @@ Backends::Backends(Backends&&) noexcept = default;
 Backends& Backends::operator=(Backends&&) noexcept = default;
 Backends::~Backends() = default;
 
-void Backends::add(const config::Backend& entry, bool blobs, bool tags, http::Client& client, net::FilePool& files,
+void Backends::add(const config::Backend& entry, Content content, http::Client& client, net::FilePool& files,
                    std::size_t nodes) {
   Entry made;
   made.pattern = std::make_unique<re2::RE2>(entry.names, re2::RE2::Quiet);
   made.is_anonymous = is_anonymous_upstream(entry);
 
-  made.keeps_blobs = blobs && entry.keeps_blobs();
-  made.keeps_tags = tags && entry.keeps_tags();
+  made.keeps_blobs = content != Content::kTags && entry.keeps_blobs();
+  made.keeps_tags = content != Content::kBlobs && entry.keeps_tags();
   const auto sends = pace_of(entry.bandwidth.egress_bits_per_sec, nodes);
   if (sends != nullptr) clients_.push_back(std::make_unique<http::Client>(files, http::outbound(sends)));
   const Means means{.client = sends == nullptr ? client : *clients_.back(),
@@ -169,12 +169,12 @@ Backends Backends::make(const config::NodeConfig& config, http::Client& client, 
   Backends out;
   out.hub_link_ = std::make_shared<HubLink>();
   const std::size_t nodes = std::max<std::size_t>(config.hashstate.size(), 1);
-  const auto add = [&](const std::vector<config::Backend>& entries, bool blobs, bool tags) {
-    for (const config::Backend& entry : entries) out.add(entry, blobs, tags, client, files, nodes);
+  const auto add = [&](const std::vector<config::Backend>& entries, Content content) {
+    for (const config::Backend& entry : entries) out.add(entry, content, client, files, nodes);
   };
-  add(config.origin.backends, true, false);
-  add(config.build_index.backends, false, true);
-  add(config.backends, true, true);
+  add(config.origin.backends, Content::kBlobs);
+  add(config.build_index.backends, Content::kTags);
+  add(config.backends, Content::kBoth);
   out.mirrored_ = std::make_unique<Mirrored>(client, files);
   out.mirrored_->passthrough = config.registry.passthrough;
   out.set_mirrors(config.registry.mirrors);

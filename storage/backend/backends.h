@@ -119,7 +119,8 @@ class Backends {
  private:
   struct Entry;
   struct Mirrored;
-  void add(const config::Backend& entry, bool blobs, bool tags, http::Client& client, net::FilePool& files,
+  enum class Content : std::uint8_t { kBlobs, kTags, kBoth };
+  void add(const config::Backend& entry, Content content, http::Client& client, net::FilePool& files,
            std::size_t nodes);
   /// The first match among the configured entries, then among the mirrors.
   const Place* find(const auto& is_wanted) const;

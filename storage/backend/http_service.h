@@ -49,7 +49,7 @@ class HttpService {
 
   /// An answer of 2xx; any other is an error. `request` needs neither host nor port nor times.
   net::Task<http::ClientResponse> ask(http::ClientRequest request, bool retries = true) const;
-  /// The same for what changes something: where no answer comes, it may have happened. The answer's body is dropped.
+  /// Sends a write, and drops the response's body. If no response arrives, the write may still have happened.
   net::Task<void> change(http::ClientRequest request) const;
   /// The answer's body, without its first `skipped` bytes.
   net::Task<std::unique_ptr<Download>> download(http::ClientRequest request, std::uint64_t skipped) const;

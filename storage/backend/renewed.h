@@ -37,7 +37,7 @@ class Renewed {
     {
       const MonotonicTime now = clock_.monotonic();
       const std::scoped_lock lock(mutex_);
-      if (known_ && now < known_->until && (now < known_->renewed_at || renewal_.find({}))) co_return known_->login;
+      if (held_ && now < held_->until && (now < held_->renewed_at || renewal_.find({}))) co_return held_->login;
     }
     co_return co_await renewal_.run({}, renew());
   }
@@ -45,14 +45,14 @@ class Renewed {
   /// The service did not take this one, so that another is needed.
   void drop(const Login& login) {
     const std::scoped_lock lock(mutex_);
-    if (known_ && known_->login == login) known_.reset();  // else somebody else was faster
+    if (held_ && held_->login == login) held_.reset();  // else somebody else was faster
   }
 
  private:
   static constexpr Duration kRenewedBefore = std::chrono::minutes(5);
   static constexpr Duration kTryAgainAfter = std::chrono::seconds(30);  // while the old one is good
 
-  struct Known {
+  struct Held {
     Login login;
     MonotonicTime renewed_at{};
     MonotonicTime until{};
@@ -64,21 +64,21 @@ class Renewed {
     const std::scoped_lock lock(mutex_);
     if (given) {
       const MonotonicTime until = now + given->lasts;
-      known_ = Known{.login = std::move(given->login),
-                     .renewed_at = until - std::min(kRenewedBefore, given->lasts / 2),
-                     .until = until};
-    } else if (known_ && now < known_->until) {
-      known_->renewed_at = now + kTryAgainAfter;
+      held_ = Held{.login = std::move(given->login),
+                   .renewed_at = until - std::min(kRenewedBefore, given->lasts / 2),
+                   .until = until};
+    } else if (held_ && now < held_->until) {
+      held_->renewed_at = now + kTryAgainAfter;
     } else {
       co_return std::unexpected(std::move(given).error());
     }
-    co_return known_->login;
+    co_return held_->login;
   }
 
   const AskLogin<Login> ask_;
   const Clock& clock_;
   std::mutex mutex_;
-  std::optional<Known> known_;  // by mutex_
+  std::optional<Held> held_;  // by mutex_
   net::SingleFlight<std::monostate, Login> renewal_;
 };
 

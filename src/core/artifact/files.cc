@@ -4,10 +4,10 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
-#include <ranges>
 #include <set>
 
 #include "src/base/printable.h"
+#include "src/base/text.h"
 #include "src/core/manifest.h"
 #include "src/core/manifest_labels.h"
 
@@ -77,8 +77,7 @@ Result<> check_path(const std::string& path) {
   if (path.empty() || path.size() > kPathBytesMax) return invalid("must have 1 to 1024 bytes");
   if (std::ranges::any_of(path, [](unsigned char c) { return c < ' ' || c == '\\'; }))
     return invalid("contains a control character or a backslash");
-  for (const auto part : std::views::split(path, '/')) {
-    const std::string_view name(part);
+  for (const std::string_view name : split(path, '/')) {
     if (name == ".." || path.starts_with('/')) return invalid("leaves the directory");
     if (name.empty() || name == ".") return invalid("has an empty component");
   }

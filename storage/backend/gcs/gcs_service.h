@@ -47,7 +47,7 @@ class GcsService {
 
   /// A good answer; any other is an error.
   net::Task<http::ClientResponse> ask(GcsRequest request);
-  /// The same for what changes something, with the whole answer: where none comes, it may have happened.
+  /// Sends a write, and returns its whole response. If none arrives, the write may still have happened.
   net::Task<WholeAnswer> change(GcsRequest request);
 
  private:

@@ -1,7 +1,6 @@
 #include "storage/backend/huggingface/hub_client.h"
 
 #include <nlohmann/json.hpp>
-#include <ranges>
 
 #include "src/base/text.h"
 #include "src/core/json_shape.h"
@@ -22,7 +21,7 @@ std::string api_path(const std::string& id) { return (id.starts_with(kDatasets) 
 
 std::string file_target(const HubRevision& revision, std::string_view path) {
   std::string target = fmt::format("/{}/resolve/{}", revision.id, revision.commit);
-  for (const auto name : std::views::split(path, '/')) target += "/" + http::path_escape(std::string_view(name));
+  for (const std::string_view name : split(path, '/')) target += "/" + http::path_escape(name);
   return target;
 }
 
@@ -41,8 +40,7 @@ net::Task<nlohmann::json> read_hub_json(http::ClientResponse& response, net::Fil
 /// Only the query is used: a mirror's links may lead past it to the hub. Empty after the last page.
 Result<std::string> next_query(const http::Headers& headers) {
   const std::string links = headers.get("Link").value_or("");
-  for (const auto part : std::views::split(links, '<')) {
-    const std::string_view link(part);
+  for (const std::string_view link : split(links, '<')) {
     const std::string_view url = link.substr(0, link.find('>'));
     if (!link.substr(url.size()).contains("next")) continue;
     if (!url.contains('?')) return fail(Code::kProtocol, "the hub's link to the next page of files has no query");

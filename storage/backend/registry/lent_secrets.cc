@@ -1,12 +1,20 @@
 #include "storage/backend/registry/lent_secrets.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 #include "http/headers.h"
+#include "src/base/json_fields.h"
 #include "src/core/base64.h"
 
 namespace kraken::backend {
+namespace {
+
+struct LentClaims {
+  std::uint64_t exp = 0;
+  void fields(this auto& s, auto each) { KR_SPARSE(exp) }
+};
+
+}  // namespace
 
 void LentSecrets::lend(const std::string& repository, const std::string& secret) {
   constexpr std::size_t kRepositoriesMax = 4096, kSecretsMax = 4;  // each request lends its secret again
@@ -37,11 +45,8 @@ std::optional<WallTime> LentSecrets::valid_until(const std::string& repository) 
   for (const std::string& secret : of(repository)) {
     if (!http::equal_ignoring_case(secret.substr(0, secret.find(' ')), "Bearer")) return std::nullopt;
     const std::string rest = secret.substr(secret.find('.') + 1);
-    const auto claims =
-        nlohmann::json::parse(from_base64url(rest.substr(0, rest.find('.'))).value_or(""), nullptr, false);
-    const bool has_end = claims.contains("exp") && claims["exp"].is_number_unsigned();
-    const std::chrono::seconds end(has_end ? std::min<std::uint64_t>(claims["exp"].get<std::uint64_t>(), UINT32_MAX)
-                                           : 0);
+    const auto claims = parse_message<LentClaims>(from_base64url(rest.substr(0, rest.find('.'))).value_or(""));
+    const std::chrono::seconds end(claims ? std::min<std::uint64_t>(claims->exp, UINT32_MAX) : 0);
     latest = std::max(latest.value_or(WallTime()), WallTime(end));
   }
   return latest;

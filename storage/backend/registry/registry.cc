@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <cstring>
-#include <nlohmann/json.hpp>
 
+#include "src/base/json_fields.h"
 #include "src/core/manifest.h"
 #include "src/core/names.h"
 #include "src/core/pull.h"
@@ -46,6 +46,11 @@ bool hides_repository(const http::ClientResponse& response) {
 }
 
 std::unexpected<Error> only_read() { return fail(Code::kUnsupported, "an upstream registry is read-only"); }
+
+struct TagPage {
+  Lenient<std::vector<Lenient<std::string>>> tags{};  // Some registries write null for none.
+  void fields(this auto& s, auto each) { KR_REQUIRED(tags) }
+};
 
 }  // namespace
 
@@ -215,15 +220,15 @@ net::Task<void> Registry::complete(TagList& list) {
     const std::string key = list.next;
     KR_CO_TRY(auto response, co_await get(http::Method::kGet, key, {}));
     KR_CO_TRY(const std::string body, co_await response.read_all(kListBytesMax));
-    const auto json = nlohmann::json::parse(body, nullptr, false);
-    if (!json.is_object() || !json.contains("tags"))
-      co_return fail(Code::kProtocol, "{} returned an invalid tag list", host);
+    const auto page = parse_message<TagPage>(body);
+    if (!page) co_return fail(Code::kProtocol, "{} returned an invalid tag list", host);
     const std::size_t before = list.tags.size();
-    for (const auto& tag : json["tags"])
-      if (tag.is_string() && TagName::parse(tag.get<std::string>())) list.tags.insert(tag.get<std::string>());
+    for (const auto& tag : page->tags.value)
+      if (TagName::parse(tag.value)) list.tags.insert(tag.value);
     list.next = next_page(key, response);
     // The Link header is optional.
-    if (list.next.empty() && list.tags.size() - before == kTagsPerPage && std::ranges::is_sorted(json["tags"]))
+    if (list.next.empty() && list.tags.size() - before == kTagsPerPage &&
+        std::ranges::is_sorted(page->tags.value, {}, &Lenient<std::string>::value))
       list.next = fmt::format("{}?n={}&last={}", key.substr(0, key.find('?')), kTagsPerPage, *list.tags.rbegin());
   }
   co_return Result<>();

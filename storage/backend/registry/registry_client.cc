@@ -1,11 +1,11 @@
 #include "storage/backend/registry/registry_client.h"
 
 #include <algorithm>
-#include <ranges>
 #include <set>
 
 #include "config/host.h"
 #include "src/base/json_fields.h"
+#include "src/base/text.h"
 #include "src/core/manifest.h"
 #include "storage/backend/egress_policy.h"
 #include "storage/backend/http_service.h"
@@ -25,11 +25,10 @@ std::vector<std::string> scopes_for(const Challenge& challenge, const std::strin
   const std::string own = "repository:" + repository + ":";
   const std::string named = challenge.value("scope");
   std::vector<std::string> scopes;
-  for (const auto part : std::views::split(named, ' ')) {
-    const std::string_view scope(part);
+  for (const std::string_view scope : split(named, ' ')) {
     if (scope.starts_with(own)) {
-      for (const auto action : std::views::split(scope.substr(own.size()), ','))
-        if (!actions.contains(std::string_view(action))) actions += fmt::format(",{}", std::string_view(action));
+      for (const std::string_view action : split(scope.substr(own.size()), ','))
+        if (!actions.contains(action)) actions += fmt::format(",{}", action);
     } else if (scope.starts_with("repository:") && scope.ends_with(":pull")) {
       scopes.emplace_back(scope);
     }

@@ -49,7 +49,7 @@ class S3Service {
 
   /// An answer of 2xx; any other is an error.
   net::Task<http::ClientResponse> ask(S3Request request);
-  /// The same for what changes something, with the whole answer: where none comes, it may have happened.
+  /// Sends a write, and returns its whole response. If none arrives, the write may still have happened.
   net::Task<WholeAnswer> change(S3Request request);
   /// What the service said no with. `text` is the answer's body.
   Error refusal(const S3Request& request, int status, std::string_view text) const;
