@@ -324,7 +324,7 @@ void measure(const StatusDeps& deps) {
   for (const auto& [name, backend] : node.backend_states)
     if (backend.up)
       metrics::gauge("kraken_backend_up", "0 while this node's writes to the backend fail, otherwise 1",
-                     {Problem::of(ProblemCode::kBackend, name)})
+                     {{"backend", name}})
           .set(*backend.up ? 1 : 0);
   const ShardSums& groups = node.groups;
   metrics::gauge("kraken_lag_entries",

@@ -46,7 +46,6 @@ net::Worker until_done(std::string name, Duration every, Round round) {
   return {.name = std::move(name),
           .step = [round, is_done] { return run_unless_done(round, *is_done); },
           .pause = [every, is_done] { return *is_done ? net::Worker::kNever : every; },
-          .first = net::Worker::kAtOnce,
           .retry = Backoff{1s, kLookInterval},
           .on_failure = kFailed};
 }

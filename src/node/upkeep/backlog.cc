@@ -1,7 +1,6 @@
 #include "src/node/upkeep/backlog.h"
 
 #include "src/base/log.h"
-#include "src/net/deadline.h"
 
 namespace kraken::tasks {
 
@@ -56,7 +55,6 @@ net::Task<void> Backlog::run_page(metadata::ShardId shard, std::uint32_t limit) 
   } else {
     done = std::unexpected(listed.error());
   }
-  if (!done && done.error().code == Code::kCancelled) co_return std::unexpected(done.error());
 
   const auto found = shards_.find(shard);
   if (found == shards_.end()) co_return Result<>();
@@ -66,6 +64,7 @@ net::Task<void> Backlog::run_page(metadata::ShardId shard, std::uint32_t limit) 
     waiting.has_failed = true;
     waiting.not_before = system_clock().monotonic() + work_.retry_after;
     log::debug("tasks.again", "shard={} kind={} error={}", shard.value(), name(work_.kind), done.error().to_string());
+    if (done.error().code == Code::kCancelled) co_return done;  // A node that is stopping skips the throttle.
   }
   if (listed && listed->more) co_return Result<>();
   if (std::exchange(waiting.has_failed, false)) {

@@ -20,7 +20,7 @@ PinKeeper::PinKeeper(catalog::Catalog& catalog, metadata::SettingsFollower& sett
       on_more_(std::move(on_more)),
       leadership_(leadership),
       scope_(workers, loop.executor()) {
-  scope_.add(settings.follow(metadata.settings(), metadata::kPins.prefix, [this](const auto&) { changed_.notify(); }));
+  scope_.add(settings.follow(metadata_.settings(), metadata::kPins.prefix, [this](const auto&) { changed_.notify(); }));
   scope_.add(leadership.follow("pins.leadership", [this](metadata::ShardId shard, bool /*leads*/) {
     if (shard == metadata_.shards().at(0)) changed_.notify();
   }));
