@@ -3,7 +3,6 @@
 #include <set>
 
 #include "consensus/group/node.h"
-#include "http/errors.h"
 #include "src/api/admin.h"
 #include "src/node/blobs/reading/reader.h"
 #include "src/node/blobs/receiving/uploads.h"

@@ -18,7 +18,7 @@ net::Task<Parts> export_shards(Job& job, Rows which, Parts parts = {});
 
 /// From a node, or else straight from a backend: an evicted blob stays evicted. kNotFound: it has no record.
 net::Task<http::BodyReader> read_blob(Job& job, Digest digest);
-/// The same, or else from the backend of one of its repositories.
+/// Also tries the backends of the blob's repositories.
 net::Task<http::BodyReader> read_blob(Job& job, const BlobRecord& blob);
 /// Pushes a blob as a client would. REQUIRES: `hints` has its digest and size.
 net::Task<> upload_blob(Job& job, http::BodyReader content, blobs::UploadHints hints);

@@ -52,7 +52,7 @@ class Job {
   net::Task<> compute(std::function<Result<>()> work);
   /// Passes all records to `each`, a batch at a time.
   net::Task<> scan(Parts parts, std::function<net::Task<>(Records&)> each);
-  /// The same for a function that runs on the pool.
+  /// Works like `scan`, but `each` runs on the pool.
   net::Task<> visit(Parts parts, std::function<Result<>(Records&)> each);
   net::Task<Part> finish(PartWriter& writer);
   std::string spool_directory() const { return cluster.config.uploads_path(); }

@@ -177,33 +177,34 @@ ClusterHealth health_of(const ClusterStatus& status) {
 }
 
 NextNode next_node(const ClusterStatus& status, std::size_t max_replica) {
-  const auto answer = [](bool restart, bool replace, std::string words, const std::string& waits_for) {
+  enum class Safe : std::uint8_t { kNothing, kRestart, kReplacement };
+  const auto answer = [](Safe safe, std::string words, const std::string& waits_for) {
     if (!waits_for.empty()) words += ": " + waits_for;
-    return NextNode{restart, replace, std::move(words), waits_for};
+    return NextNode{safe != Safe::kNothing, safe == Safe::kReplacement, std::move(words), waits_for};
   };
   const auto& nodes = status.nodes;
   const auto in_ring =
       std::ranges::count_if(nodes, [&](const NodeStatus& node) { return !node.leaves && !is_guest(node, nodes); });
   if (const Held held = held_by(status); !held.why.empty()) {
-    NextNode next = answer(false, false, "do not restart or replace another node yet", held.why);
+    NextNode next = answer(Safe::kNothing, "do not restart or replace another node yet", held.why);
     next.lag = held.lag;
     return next;
   }
   if (in_ring == 1)
-    return answer(true, false,
+    return answer(Safe::kRestart,
                   "the only node may be restarted, with downtime; its disk holds the only copy of the data", {});
   if (const std::string why = refusing(nodes); !why.empty())
-    return answer(false, false, "do not restart or replace another node yet", why);
+    return answer(Safe::kNothing, "do not restart or replace another node yet", why);
   const std::string waits = in_ring == 2 ? " (writes pause while it is down)" : "";
   if (max_replica == 1)
-    return answer(true, false,
+    return answer(Safe::kRestart,
                   fmt::format("the next node may be restarted{}, but it holds the only replica of its blobs, which are "
                               "unavailable meanwhile (hashring.max_replica)",
                               waits),
                   {});
   if (const std::string why = copies_wait(status); !why.empty())
-    return answer(true, false, fmt::format("the next node may be restarted{}, but not replaced yet", waits), why);
-  return answer(true, true, fmt::format("the next node may be restarted or replaced{}", waits), {});
+    return answer(Safe::kRestart, fmt::format("the next node may be restarted{}, but not replaced yet", waits), why);
+  return answer(Safe::kReplacement, fmt::format("the next node may be restarted or replaced{}", waits), {});
 }
 
 namespace {

@@ -20,12 +20,10 @@ constexpr std::size_t kAtOnce = 4;
 
 /// None: no disk has it any more, or it is too large for a manifest.
 net::Task<std::optional<std::string>> text_of(catalog::Catalog& catalog, Repository repository, Digest digest) {
-  Client& client = catalog.metadata();
-  auto reading = catalog::read_manifest(catalog, std::move(repository), digest);
-  auto body = co_await std::move(reading);
+  auto body = co_await catalog::read_manifest(catalog, std::move(repository), digest);
   if (body) co_return *std::move(body);
   if (body.error().code == Code::kNotFound || body.error().code == Code::kTooLarge) co_return std::nullopt;
-  KR_CO_TRY(const auto found, co_await client.blobs.get(digest));
+  KR_CO_TRY(const auto found, co_await catalog.metadata().blobs.get(digest));
   if (!found.row || is_lost(*found.row)) co_return std::nullopt;
   co_return std::unexpected(std::move(body).error());
 }
@@ -35,9 +33,8 @@ net::Task<std::vector<Digest>> bring_all(catalog::Catalog& catalog, Repository r
 
 /// `depth`: of the index that names it. Those that cannot come.
 net::Task<std::vector<Digest>> bring(catalog::Catalog& catalog, Repository repository, Descriptor child, int depth) {
-  Client& client = catalog.metadata();
   const Digest digest = child.digest;
-  KR_CO_TRY(const auto found, co_await client.manifests.get(repository, digest));
+  KR_CO_TRY(const auto found, co_await catalog.metadata().manifests.get(repository, digest));
   if (found.row && !found.row->opaque()) co_return std::vector<Digest>{};  // an index is completed by itself
   KR_CO_TRY(const auto body, co_await text_of(catalog, repository, digest));
   if (!body) co_return std::vector{digest};
@@ -75,9 +72,8 @@ net::Task<std::vector<Digest>> bring_all(catalog::Catalog& catalog, Repository r
 }  // namespace
 
 net::Task<std::vector<Digest>> complete_index(catalog::Catalog& catalog, state::NamedManifest index) {
-  Client& client = catalog.metadata();
   // A backend's index needs only the platforms that are pulled. Completing it would fetch all of them.
-  KR_CO_TRY(const auto found, co_await client.manifests.get(index.repository, index.manifest));
+  KR_CO_TRY(const auto found, co_await catalog.metadata().manifests.get(index.repository, index.manifest));
   if (found.row && found.row->push.is_import()) co_return std::vector<Digest>{};
   KR_CO_TRY(const auto body, co_await text_of(catalog, index.repository, index.manifest));
   if (!body) co_return std::vector{index.manifest};

@@ -1,7 +1,6 @@
 #include "src/node/migrations/walk.h"
 
 #include "src/base/log.h"
-#include "src/net/deadline.h"
 #include "src/node/metadata/client_ask.h"
 #include "src/node/metadata/state/mutants.h"
 #include "src/node/migrations/complete_index.h"

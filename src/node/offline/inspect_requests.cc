@@ -1,11 +1,12 @@
 #include "src/node/offline/inspect_requests.h"
 
-#include <charconv>
 #include <nlohmann/json.hpp>
 
 #include "http/router.h"
 #include "src/api/admin.h"
 #include "src/base/hex.h"
+#include "src/base/number.h"
+#include "src/base/text.h"
 #include "src/net/file_pool.h"
 #include "src/node/offline/inspect_check.h"
 #include "src/node/offline/inspect_files.h"
@@ -19,18 +20,14 @@ template <class T>
 Result<std::optional<T>> number(const InspectParameters& parameter, const std::string& name) {
   const std::string text = parameter(name);
   if (text.empty()) return std::nullopt;
-  T value{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || end != text.data() + text.size())
-    return fail(Code::kInvalidArgument, "{} is not a number: {}", name, text);
+  const auto value = parse_number<T>(text);
+  if (!value) return fail(Code::kInvalidArgument, "{} is not a number: {}", name, text);
   return value;
 }
 
 Result<KeyBound> parse_bound(const std::string& text) {
   if (!text.starts_with("0x") && !text.starts_with("0X")) return KeyBound{.name = text};
-  std::string digits = text.substr(2);
-  for (char& digit : digits) digit = static_cast<char>(std::tolower(static_cast<unsigned char>(digit)));
-  const auto bytes = from_hex(digits);
+  const auto bytes = from_hex(lower_case(text.substr(2)));
   if (!bytes) return fail(Code::kInvalidArgument, "{} is not a hexadecimal key", text);
   return KeyBound{.bytes = *bytes};
 }

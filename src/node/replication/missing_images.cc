@@ -25,8 +25,8 @@ MonotonicTime now() { return system_clock().monotonic(); }
 }  // namespace
 
 /// What the remotes say of one image. Each answers for itself, so that a silent one holds up none that has it.
-struct MissingImages::Asked {
-  explicit Asked(std::size_t remotes) : unheard(remotes) {}
+struct MissingImages::Search {
+  explicit Search(std::size_t remotes) : unheard(remotes) {}
   net::Event heard;
   std::size_t unheard;
   std::optional<Image> found;
@@ -96,31 +96,31 @@ net::Task<void> MissingImages::get_one(Repository repository, Digest digest, std
 
 net::Task<MissingImages::Image> MissingImages::find(Repository repository, Digest digest,
                                                     std::vector<std::string> remotes) {
-  const auto asked = std::make_shared<Asked>(remotes.size());
-  for (const std::string& remote : remotes) scope_.spawn("remotes.ask", ask(asked, remote, repository, digest));
+  const auto search = std::make_shared<Search>(remotes.size());
+  for (const std::string& remote : remotes) scope_.spawn("remotes.ask", ask(search, remote, repository, digest));
   for (;;) {
-    const std::uint64_t seen = asked->heard.version();
-    if (asked->found) co_return *std::move(asked->found);
-    if (asked->unheard == 0) break;
-    KR_CO_CHECK(co_await asked->heard.wait(seen, 2 * options_.answer_max));
+    const std::uint64_t seen = search->heard.version();
+    if (search->found) co_return *std::move(search->found);
+    if (search->unheard == 0) break;
+    KR_CO_CHECK(co_await search->heard.wait(seen, 2 * options_.answer_max));
   }
-  if (asked->trouble) co_return std::unexpected(*std::move(asked->trouble));
-  co_return fail(Code::kNotFound, "{} {} it either", fmt::join(asked->lacking, ", "),
-                 asked->lacking.size() == 1 ? "does not have" : "do not have");
+  if (search->trouble) co_return std::unexpected(*std::move(search->trouble));
+  co_return fail(Code::kNotFound, "{} {} it either", fmt::join(search->lacking, ", "),
+                 search->lacking.size() == 1 ? "does not have" : "do not have");
 }
 
-net::Task<void> MissingImages::ask(std::shared_ptr<Asked> asked, std::string remote, Repository repository,
+net::Task<void> MissingImages::ask(std::shared_ptr<Search> search, std::string remote, Repository repository,
                                    Digest digest) {
   auto image = co_await net::with_deadline(options_.answer_max, read(remote, std::move(repository), digest));
-  --asked->unheard;
+  --search->unheard;
   if (image) {
-    if (!asked->found) asked->found = *std::move(image);
+    if (!search->found) search->found = *std::move(image);
   } else if (image.error().code == Code::kNotFound) {
-    asked->lacking.push_back(std::move(remote));
-  } else if (!asked->trouble || backend::may_pass(image.error())) {
-    asked->trouble = std::move(image).error().within(remote);
+    search->lacking.push_back(std::move(remote));
+  } else if (!search->trouble || backend::may_pass(image.error())) {
+    search->trouble = std::move(image).error().within(remote);
   }
-  asked->heard.notify();
+  search->heard.notify();
   co_return Result<>();
 }
 

@@ -38,7 +38,7 @@ class MissingImages {
   net::Task<std::string> get(catalog::MissingImages missing);
 
  private:
-  struct Asked;
+  struct Search;
   /// Of one remote.
   struct Image {
     std::string remote;
@@ -49,7 +49,7 @@ class MissingImages {
   net::Task<std::string> get_here(catalog::MissingImages missing);
   net::Task<void> get_one(Repository repository, Digest digest, std::vector<std::string> remotes);
   net::Task<Image> find(Repository repository, Digest digest, std::vector<std::string> remotes);
-  net::Task<void> ask(std::shared_ptr<Asked> asked, std::string remote, Repository repository, Digest digest);
+  net::Task<void> ask(std::shared_ptr<Search> search, std::string remote, Repository repository, Digest digest);
   net::Task<Image> read(std::string remote, Repository repository, DigestName name);
   /// What it names first, so that an image that is here is here as a whole.
   net::Task<void> take(Image image, int depth);

@@ -67,7 +67,7 @@ net::Task<void> RegistryTarget::send(Value value) {
     KR_CO_TRY(const auto there, co_await look_up(value.repository, value.subject->str()));
     if (!there) co_return Result<>();  // whoever brings the subject brings this, too
   }
-  Seen seen;
+  SentValues seen;
   co_return co_await send_all(std::move(value), seen, 0);
 }
 
@@ -116,7 +116,7 @@ net::Task<bool> RegistryTarget::is_superseded(Value value) {
   co_return answer.status == 410;
 }
 
-net::Task<void> RegistryTarget::send_all(Value value, Seen& seen, int depth) {
+net::Task<void> RegistryTarget::send_all(Value value, SentValues& seen, int depth) {
   if (depth > kDepthMax || !seen.insert(value.str()).second) co_return Result<>();
   KR_CO_TRY(const bool is_late, co_await is_superseded(value));
   if (is_late) co_return Result<>();
@@ -140,7 +140,7 @@ net::Task<void> RegistryTarget::send_all(Value value, Seen& seen, int depth) {
   const auto subject = metadata::subject_of(value.tag->str());
   if (!is_kraken() && subject && Manifest::is_index_type(root.media_type)) {
     KR_CO_TRY(const auto attached, co_await content_.attached(value.repository, *subject));
-    Seen again;
+    SentValues again;
     for (const Value& one : attached)
       if (!one.tag) KR_CO_CHECK(co_await send_all(one, again, depth + 1));
   }
@@ -148,7 +148,7 @@ net::Task<void> RegistryTarget::send_all(Value value, Seen& seen, int depth) {
 }
 
 net::Task<void> RegistryTarget::send_part(Repository repository, const metadata::ImageParts& image, Digest digest,
-                                          bool renews, Seen& seen) {
+                                          bool renews, SentValues& seen) {
   if (!seen.insert(digest.str()).second) co_return Result<>();
   const auto find_part = [&](const Digest& of) {
     return std::ranges::find(image.manifests, of, &metadata::ImageParts::Part::digest);

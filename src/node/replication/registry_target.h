@@ -25,7 +25,7 @@ class RegistryTarget final : public Target {
                                                      std::uint64_t offset) override;
 
  private:
-  using Seen = std::set<std::string>;  // values of one send
+  using SentValues = std::set<std::string>;  // values of one send
 
   /// After `meet`. A Kraken under `type: registry` is one all the same: without versions two of them could exchange
   /// their values for ever.
@@ -38,10 +38,10 @@ class RegistryTarget final : public Target {
   /// Whether the remote has deleted the value since it was pushed.
   net::Task<bool> is_superseded(Value value);
   /// The image, its attachments, then its tag.
-  net::Task<void> send_all(Value value, Seen& seen, int depth);
+  net::Task<void> send_all(Value value, SentValues& seen, int depth);
   /// One manifest of `image`, after what it references. `renews`: also if the remote has it.
   net::Task<void> send_part(Repository repository, const metadata::ImageParts& image, Digest digest, bool renews,
-                            Seen& seen);
+                            SentValues& seen);
   net::Task<void> send_tag(Value value, std::string media_type);
   net::Task<void> put(Value value, std::string media_type, std::optional<DigestName> sha512);
   /// Makes sure that the remote lists this manifest among its subject's referrers.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "src/api/uber.h"
+#include "src/base/text.h"
 #include "storage/backend/egress_policy.h"
 #include "storage/backend/http_service.h"
 
@@ -42,11 +43,10 @@ net::Task<std::vector<net::HostPort>> StockOrigins::locations(net::HostPort orig
   KR_CO_TRY(const auto answer, co_await backend::accepted(std::move(response), origin.host));
   const std::string text = answer.headers.get("Origin-Locations").value_or("");
   std::vector<net::HostPort> all;
-  for (std::size_t at = 0; at < text.size() && all.size() < kLocationsMax;) {
-    const std::size_t end = std::min(text.find(',', at), text.size());
-    KR_CO_TRY(auto one, net::parse_host_port(std::string_view(text).substr(at, end - at)));
+  for (const std::string_view address : split(trim_end(text, ","), ',')) {
+    KR_CO_TRY(auto one, net::parse_host_port(address));
     all.push_back(std::move(one));
-    at = end + 1;
+    if (all.size() == kLocationsMax) break;
   }
   if (all.empty()) co_return fail(Code::kProtocol, "{} returned no origin for {}", origin.host, digest.str());
   co_return all;

@@ -28,7 +28,7 @@ net::Task<bool> unpin_image(metadata::Client& metadata, ImageName name);
 net::Task<std::set<std::string>> list_pins(metadata::Client& metadata, std::string prefix = {});
 /// The manifests and blobs of an image and its attachments, from the catalog alone.
 net::Task<std::set<Digest>> blobs_of_pin(metadata::Client& metadata, Repository repository, Digest root);
-/// The same for all pins.
+/// The manifests and blobs of all pinned images.
 net::Task<std::set<Digest>> pinned_blobs(metadata::Client& metadata);
 
 // These two complete a pinned image. REQUIRES: the catalog has an importer.

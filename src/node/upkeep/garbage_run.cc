@@ -2,7 +2,6 @@
 
 #include <set>
 
-#include "src/net/deadline.h"
 #include "src/net/parallel.h"
 #include "src/node/metadata/pages.h"
 #include "src/node/metadata/state/mutants.h"

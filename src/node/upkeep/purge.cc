@@ -1,6 +1,7 @@
 #include "src/node/upkeep/purge.h"
 
 #include "src/base/log.h"
+#include "src/base/text.h"
 #include "storage/backend/backends.h"
 
 namespace kraken::tasks {
@@ -14,7 +15,7 @@ net::Task<std::string> Purge::owner_of(const backend::Place& place) {
   constexpr std::size_t kOwnerBytesMax = 256;
   auto owner = co_await place.backend->read_small(place.layout.owner(), kOwnerBytesMax);
   if (!owner && owner.error().code == Code::kNotFound) co_return std::string();
-  if (owner) owner->erase(owner->find_last_not_of(" \r\n") + 1);  // people write it too
+  if (owner) co_return std::string(trim_end(*owner, " \r\n"));  // People write it too.
   co_return owner;
 }
 

@@ -52,15 +52,15 @@ class Retention {
             const metadata::SettingsFollower* settings = nullptr);
   bool has_rules() const;
 
-  /// Why nothing goes; "": it does.
+  /// Why retention deletes nothing now. Empty if it does.
   std::string why_off() const;
-  /// The same for `run_now` on all repositories, which also expires cached images.
+  /// Why `run_now` would do nothing on all repositories, where it also expires cached images.
   std::string why_no_run() const;
 
   /// Applies the rules and the cache's expiry to all shards, and emits a line for each tag and manifest. If the
   /// job has a subject, it applies only the rules, to the repositories of that pattern.
   net::Task<void> run_now(jobs::Run& run) const;
-  /// The same for one shard, but spares the repositories of `RetentionPlan::held`.
+  /// Applies the rules to one shard, but spares the repositories of `RetentionPlan::held`.
   net::Task<void> run_scheduled(jobs::Run& run, metadata::ShardId shard) const;
 
   /// What goes of a shard now. Nothing that becomes free by the plan itself: that is the next one's.

@@ -1,9 +1,9 @@
 #include "src/node/work/scheduler.h"
 
-#include <cstdlib>
-
 #include "src/base/backoff.h"
 #include "src/base/log.h"
+#include "src/base/number.h"
+#include "src/base/text.h"
 #include "src/net/deadline.h"
 #include "src/node/metadata/settings.h"
 
@@ -18,7 +18,9 @@ constexpr Backoff kPoll{2s, 30s};
 constexpr net::Worker::FailureLog kNotScheduled{log::Level::kDebug, "jobs.not_scheduled"};
 constexpr std::int64_t kSkewMsMax = 3'600'000;  // a time further ahead came from a wrong clock
 
-std::int64_t leading_number(const std::string& text) { return std::strtoll(text.c_str(), nullptr, 10); }
+std::int64_t leading_number(std::string_view text) {
+  return parse_number<std::int64_t>(leading_digits(text)).value_or(0);
+}
 
 }  // namespace
 
