@@ -26,7 +26,7 @@ constexpr Route admin(http::Method method, std::string_view path, http::Need nee
                       http::Ports ports = kAdminPort) {
   return {method, path, ports, need, method == kGet ? kShow : kAdminister, kAdministration};
 }
-/// The same for teams, which may reach only the registry port.
+/// An administrative route for teams, which may reach only the registry port.
 constexpr Route team(http::Method method, std::string_view path, http::Need need = kTeamAdmin) {
   return admin(method, path, need, {kAdminPort, kTeamsPort});
 }

@@ -85,7 +85,7 @@ inline constexpr struct Permissions {
   Typed<Member, Saved> add_member{team(kPut, "/rights/groups"), 2}, remove_member{team(kDelete, "/rights/groups"), 2};
   Typed<void, Revocations> revocations{admin(kGet, "/rights/revocations"), 2};
   Typed<Certificate, Saved> revoke_certificate{admin(kPut, "/rights/revocations"), 2};
-  Typed<Subjects, Seen> node_seen{admin(kGet, "/internal/v1/seen")};
+  Typed<Subjects, SeenSubjects> node_seen{admin(kGet, "/internal/v1/seen")};
 } kPermissions;
 
 inline constexpr struct Teams {

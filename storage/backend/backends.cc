@@ -203,7 +203,7 @@ void Backends::set_mirrors(const std::vector<std::string>& addresses) {
       upstream.passthrough = mirrored_->passthrough && !config::is_plaintext(address, true);
       one.secrets_ = secrets_;
       one.pauses_ = pauses_;
-      one.add(entry, true, true, mirrored_->client, mirrored_->files, 1);
+      one.add(entry, Content::kBoth, mirrored_->client, mirrored_->files, 1);
       one.entries_.front().needs_selector = true;
     }
     mirrored_->current.push_back(&one.entries_.front());

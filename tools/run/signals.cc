@@ -6,10 +6,10 @@
 #include <cstring>
 #include <thread>
 
+#include "tools/outcome.h"
+
 namespace kraken::tools {
 namespace {
-
-constexpr int kExitInterrupted = 130;
 
 sigset_t stop_signals() {
   sigset_t set;

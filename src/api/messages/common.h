@@ -162,7 +162,7 @@ struct Saved {
 };
 
 /// The subjects of a request that have authenticated at a node.
-struct Seen {
+struct SeenSubjects {
   Names subjects{};
   void fields(this auto& s, auto each) { KR_REQUIRED(subjects) }
 };

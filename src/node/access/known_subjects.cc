@@ -66,8 +66,9 @@ net::Task<api::Names> known_among(SubjectRecords records, api::Names subjects, s
   KR_CO_TRY(const auto answers, co_await records.nodes.call_all(api::kPermissions.node_seen(request),
                                                                 peers::ready(seen_here(records.gate, request))));
   for (const std::string& subject : others)
-    if (std::ranges::any_of(answers.values,
-                            [&](const api::Seen& node) { return std::ranges::count(node.subjects, subject) > 0; }))
+    if (std::ranges::any_of(answers.values, [&](const api::SeenSubjects& node) {
+          return std::ranges::count(node.subjects, subject) > 0;
+        }))
       known.push_back(subject);
   if (!known.empty()) co_return known;
   if (!answers.errors.empty())
@@ -136,8 +137,8 @@ net::Task<> find_certificate_holder(SubjectRecords records, std::string name) {
   co_return Result<>();
 }
 
-api::Seen seen_here(const Gate& gate, const api::Permissions::Subjects& request) {
-  api::Seen seen;
+api::SeenSubjects seen_here(const Gate& gate, const api::Permissions::Subjects& request) {
+  api::SeenSubjects seen;
   for (const auto word : std::views::split(request.subjects, ' '))
     if (std::string subject(word.begin(), word.end()); gate.authenticator().has_seen(subject))
       seen.subjects.push_back(std::move(subject));

@@ -32,6 +32,6 @@ net::Task<api::Names> find_subjects(SubjectRecords records, std::string name);
 /// Fails likewise unless the cluster knows `name`, which is ROLE/LABEL.
 net::Task<> find_certificate_holder(SubjectRecords records, std::string name);
 
-api::Seen seen_here(const Gate& gate, const api::Permissions::Subjects& request);
+api::SeenSubjects seen_here(const Gate& gate, const api::Permissions::Subjects& request);
 
 }  // namespace kraken::access

@@ -394,7 +394,8 @@ class Restore {
     for (const Repository& repository : blob.deleted_from)
       if (recovery_)
         KR_CO_CHECK(co_await client_.propose(state::DeleteIn{blob.digest, repository, client_.options().grace}));
-    if (blob.kept) KR_CO_CHECK(co_await client_.blobs.arrive(blob.digest, client_.new_mark(), std::nullopt, true));
+    if (blob.kept)
+      KR_CO_CHECK(co_await client_.blobs.arrive(blob.digest, client_.new_mark(), std::nullopt, {.is_kept = true}));
     if (blob.cached && !is_present)
       KR_CO_CHECK(co_await client_.propose(state::Backed{blob.digest, std::string(state::kCacheMarker)}));
     co_return co_await reconnect_backends(blob);

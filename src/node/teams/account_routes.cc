@@ -160,7 +160,7 @@ net::Task<Applied> enable(Context& context, api::Teams::Subject request) {
   co_return co_await await_nodes(context, std::string(kind.prefix), std::move(applied));
 }
 
-net::Task<api::Seen> list_seen(Context& context, api::Permissions::Subjects request) {
+net::Task<api::SeenSubjects> list_seen(Context& context, api::Permissions::Subjects request) {
   KR_CO_CHECK(require_authentication(context));
   co_return access::seen_here(*context.service.deps.gate, request);
 }

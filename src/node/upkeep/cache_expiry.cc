@@ -6,6 +6,7 @@
 #include "src/base/log.h"
 #include "src/node/blobs/upkeep/evictable.h"
 #include "src/node/catalog/lookup.h"
+#include "src/node/catalog/protected_tags.h"
 #include "src/node/metadata/client_ask.h"
 #include "src/node/metadata/image.h"
 #include "src/node/metadata/pages.h"
@@ -177,7 +178,7 @@ net::Task<bool> CacheExpiry::drop_misplaced(QualifiedTag name) const {
   if (catalog_.check_writable(name.repository)) co_return false;
   KR_CO_TRY(const auto found, co_await metadata_.tags.get(name.repository, name.tag));
   if (!found.row || found.row->provenance.is_imported()) co_return false;
-  KR_CO_CHECK(co_await metadata::may_delete(metadata_, name.repository, name.tag));
+  KR_CO_CHECK(co_await catalog::may_delete(catalog_, name.repository, name.tag));
   const state::DeleteTag deletion{.repository = name.repository,
                                   .tag = name.tag,
                                   .expect = state::Expectation::at(found.row->revision),

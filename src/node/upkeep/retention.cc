@@ -151,7 +151,7 @@ net::Task<RetentionPlan> Retention::plan(ShardId shard, Duration rules_age_min) 
     KR_CO_TRY(const RetentionRules later, RetentionRules::make({rule}));
     rules.append(later);
   }
-  const Retention merged(std::move(rules), metadata_);
+  const Retention merged(std::move(rules), catalog_);
   co_return co_await merged.plan_own(shard);
 }
 

@@ -190,7 +190,7 @@ net::Task<void> force_cleanup(Shared, http::Exchange& exchange) {
 }
 
 net::Task<void> force_cleanup_v2(Shared, http::Exchange& exchange) {
-  if (!is_integer(exchange.request().query("target_util_percent"))) {
+  if (!parse_number<std::int64_t>(exchange.request().query("target_util_percent").value_or(""))) {
     co_return fail(Code::kInvalidArgument, "query arg target_util_percent is required and must be an integer");
   }
   co_return co_await api::reply_text(exchange, "migration to disk.Store not yet done", 501);
