@@ -29,7 +29,10 @@ def test_revoking_a_client_ends_its_connections_and_downloads(site: Site) -> Non
     # If the agent fetches the revocations in the middle of this request, it ends the connection instead.
     with contextlib.suppress(ConnectionError, ssl.SSLEOFError):
         assert send(at_agent, "GET", "/v2/", REMOTE).status == 401
-    assert site.agents[0].registry("GET", "/v2/", headers=REMOTE, tls=site.ci).status == 401
+    try:
+        assert site.agents[0].registry("GET", "/v2/", headers=REMOTE, tls=site.ci).status == 401
+    except (ConnectionError, ssl.SSLEOFError):  # or in the middle of this one, which can happen only once
+        assert site.agents[0].registry("GET", "/v2/", headers=REMOTE, tls=site.ci).status == 401
     with pytest.raises(UNREACHABLE):
         response.read()
     assert "client/ci" in site.must("cert", "revoke", "--list")

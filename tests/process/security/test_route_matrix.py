@@ -126,6 +126,7 @@ def test_every_identity_on_every_route(site: Site, tmp_path: Path) -> None:
     ]
     for name, identity in identities(site, tmp_path).items():
         runs += [(site.node, name, identity, {}), (host_agent, name, identity, REMOTE)]
+    site.restart(host_agent)  # It fetches the revocation now. Later, that would end the revoked client's connection.
 
     wrong, count = [], 0
     for process, name, identity, origin in runs:
