@@ -187,7 +187,7 @@ TEST_F(QuotasTest, ASignatureGoesWithItsUntaggedImage) {
 TEST_F(QuotasTest, OneRepositoryPaysForAnUnreferencedBlob) {
   using Bytes = std::map<std::string, std::uint64_t>;
   const Digest blob = push_blob("layer");
-  ASSERT_TRUE(run(client_.blobs.arrive(blob, client_.new_mark(), repository(), false, true)));
+  ASSERT_TRUE(run(client_.blobs.arrive(blob, client_.new_mark(), repository(), {.is_charged = true})));
   EXPECT_EQ(garbage(), (Bytes{{"team/a", 1}}));
   const state::RefName ref{repository("other/b"), Digest::of("manifest"), client_.new_push({})};
   ASSERT_TRUE(run(client_.propose(state::AddRef{blob, ref})));

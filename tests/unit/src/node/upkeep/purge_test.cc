@@ -9,6 +9,13 @@
 namespace kraken::tasks {
 namespace {
 
+std::vector<std::string> foreign_backends() {
+  std::vector<std::string> texts;
+  for (const RaisedProblem& problem : raised_problems())
+    if (problem.subject.name == kBackendOwnership) texts.push_back(problem.text);
+  return texts;
+}
+
 class PurgeTest : public ::testing::Test {
  protected:
   using Cluster = blobs::test::Cluster;
@@ -89,7 +96,7 @@ class PurgeTest : public ::testing::Test {
 TEST_F(PurgeTest, NobodyCountsOnTheObjectWhileADeleteMayStillTakeIt) {
   ASSERT_NO_FATAL_FAILURE(come_and_go());
   EXPECT_FALSE(std::filesystem::exists(object()));
-  EXPECT_THAT(purge_.foreign(), testing::IsEmpty());
+  EXPECT_THAT(foreign_backends(), testing::IsEmpty());
 
   ASSERT_TRUE(cluster_.push(0, content_));
   EXPECT_EQ(write_back().error().code, Code::kPending);
@@ -104,14 +111,14 @@ TEST_F(PurgeTest, ABackendThatHadSomethingBeforeKeepsEverything) {
   put("older", "of somebody else");
   ASSERT_NO_FATAL_FAILURE(come_and_go());
   EXPECT_TRUE(std::filesystem::exists(object()));
-  EXPECT_THAT(purge_.foreign(), testing::ElementsAre(testing::HasSubstr("_kraken_owner there with the content ours")));
+  EXPECT_THAT(foreign_backends(), testing::ElementsAre(testing::HasSubstr("_kraken_owner there with the content ours")));
 }
 
 TEST_F(PurgeTest, SoDoesAnotherClusters) {
   put("_kraken_owner", "theirs");
   ASSERT_NO_FATAL_FAILURE(come_and_go());
   EXPECT_TRUE(std::filesystem::exists(object()));
-  EXPECT_THAT(purge_.foreign(), testing::ElementsAre(testing::HasSubstr("it belongs to another cluster")));
+  EXPECT_THAT(foreign_backends(), testing::ElementsAre(testing::HasSubstr("it belongs to another cluster")));
 }
 
 TEST_F(PurgeTest, AnOperatorMayNameTheOwner) {
