@@ -22,6 +22,14 @@ Result<> check_subject(const std::string& text) {
       text);
 }
 
+/// A name may have a comma, as in an issuer's subjects. So only the form of a list tells one subject from several.
+Binding subjects_binding(std::vector<std::string>& subjects) {
+  return as::then(as::list(subjects, check_subject), [](const Tree& tree) -> Result<> {
+    if (!tree.scalar.contains(',')) return {};
+    return fail(Code::kInvalidArgument, "write several subjects as a list, as in [{}]", tree.scalar);
+  });
+}
+
 Binding permissions_binding(std::vector<std::string>& permissions) {
   return as::choices(permissions, "permission", {"list", "pull", "push", "overwrite", "delete", "admin", "preheat"});
 }
@@ -47,7 +55,7 @@ Result<> check(const AccessRule& rule) {
 Fields fields(AccessRule& rule) {
   return {
       repositories_field(rule.repositories),
-      {"to", as::required(as::list(rule.to, check_subject), "name a subject, such as user:alice"),
+      {"to", as::required(subjects_binding(rule.to), "name a subject, such as user:alice"),
        "Subjects: `user:NAME`, `robot:NAME`, `agent:LABEL`, `group:NAME` or `anyone`."},
       {"may", as::required(permissions_binding(rule.may), "name a permission, such as pull"), "Their permissions."},
   };

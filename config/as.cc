@@ -142,6 +142,7 @@ Binding items(const Shape& item, std::vector<Tree> printed, const ValueReader& r
   const bool takes_single = item.kind != Kind::kNone;
   const auto read = [takes_single, read_item](const Tree& tree, const ErrorScope& scope) -> Result<> {
     if (takes_single && tree.kind == Tree::Kind::kScalar) return read_item(tree, scope);
+    if (takes_single && tree.kind == Tree::Kind::kNull) return check_single(tree);
     if (tree.kind != Tree::Kind::kList)
       return fail(Code::kInvalidArgument, "must be a list; begin each entry with a dash");
     for (const Tree& one : tree.list) scope.accept(one, read_item(one, scope));

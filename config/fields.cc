@@ -42,6 +42,9 @@ void read_keys_below(const std::string& prefix, const Fields& declared, const Tr
       read_keys_below(key + ".", declared, value, scope, strictness);
     } else if (field != nullptr) {
       inner.accept(value, field->binding.read(value, inner));
+    } else if (std::ranges::any_of(declared, [&](const Field& one) { return one.key.starts_with(key + "."); })) {
+      scope.add(value,
+                fmt::format("has an invalid `{}`; expected a map of {}", inner.path, valid_keys(declared, key + ".")));
     } else {
       scope.add(value,
                 fmt::format("has the unknown key \"{}\"; valid keys are {}", inner.path, valid_keys(declared, prefix)));

@@ -88,6 +88,8 @@ Binding binding_of(std::vector<Remote>& remotes) {
     const ErrorScope scope = outer.entry("the remote " + name);
     if (tree.kind == Tree::Kind::kList) {
       read_stock_remote(remote, tree, scope);
+    } else if (tree.kind != Tree::Kind::kMap) {
+      scope.add(tree, "must be a map or a list of regular expressions");
     } else {
       kRemoteEntry.read(remote, {}, tree, scope);
     }

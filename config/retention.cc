@@ -13,7 +13,8 @@ Binding untagged_binding(std::optional<Duration>& period) {
   Binding binding = as::section(Fields{Field{"keep", as::section(Fields{pushed}), "Which of them stay."}});
   binding.read = [read = binding.read, &period](const Tree& tree, const ErrorScope& scope) -> Result<> {
     const std::size_t errors_before = scope.errors->size();
-    if (read(tree, scope) && period && scope.errors->size() == errors_before) return {};
+    if (tree.kind == Tree::Kind::kMap && read(tree, scope) && period && scope.errors->size() == errors_before)
+      return {};
     return fail(Code::kInvalidArgument, "untagged must be {{keep: {{pushed_within: TIME}}}}");
   };
   return binding;

@@ -115,6 +115,14 @@ TEST_F(FieldsTest, AnUnknownKeyIsAnsweredWithItsNeighbours) {
                         "identitytoken, password, password_file, username"));
 }
 
+TEST_F(FieldsTest, AValueOfTheWrongFormIsAnsweredWithTheRightOne) {
+  EXPECT_THAT(outcome("remotes: {a: {security: {basic: 'me:hunter2'}}}"),
+              AllOf(HasSubstr("invalid `security.basic`; expected a map of identitytoken"), Not(HasSubstr("hunter2"))));
+  EXPECT_THAT(outcome("remotes: {a: b}"), HasSubstr("must be a map or a list of regular expressions"));
+  EXPECT_THAT(outcome("access: {rules: [{repositories: a, to: 'user:a, user:b', may: pull}]}"),
+              HasSubstr("as in [user:a, user:b]"));
+}
+
 TEST_F(FieldsTest, TheReferenceListsNestedKeys) {
   EXPECT_THAT(reference_page(), AllOf(HasSubstr("| `keep.newest` | number, 1 to 1000000 |"),
                                       HasSubstr("| `upload_part_size` | size | `64MB` |")));
