@@ -67,7 +67,9 @@ struct Store::Compared {
   std::shared_ptr<PieceChecks> checks;
 };
 
-Store::Store(Options options) : options_(std::move(options)) {}
+Store::Store(Options options)
+    : options_(std::move(options)),
+      ledger_(std::make_shared<Ledger>(options_.reserve_bytes, [path = options_.uploads_path] { return of_disk(file::disk_space(path)); })) {}
 Store::~Store() = default;
 
 Result<std::unique_ptr<Store>> Store::open(Options options) {
@@ -93,6 +95,7 @@ Result<std::unique_ptr<Store>> Store::open(Options options) {
   KR_CHECK(store->load_id());
   if (o.sync) KR_CHECK(file::sync_folder(o.path.has_parent_path() ? o.path.parent_path() : std::filesystem::path(".")));
   KR_CHECK(store->remove_leftovers());
+  KR_CHECK(store->ledger_->correct());
   store->syncer_ = std::make_unique<Syncer>(kSyncThreads, o);
   return store;
 }
@@ -159,29 +162,24 @@ Result<> Store::check_writable() const {
   return file::check_writable(options_.uploads_path);
 }
 
-Result<> Store::check_space(std::uint64_t bytes, Reserve reserve) const {
-  if (reserve == Reserve::kUsed) return {};
-  KR_TRY(const file::DiskSpace space, of_disk(file::disk_space(options_.uploads_path)));
-  const std::uint64_t promised = in_flight_bytes_.load() + options_.reserve_bytes / (reserve == Reserve::kHalf ? 2 : 1);
-  if (space.available_bytes >= promised && space.available_bytes - promised >= bytes) return {};
-  return fail(Code::kDiskFull, "{}: not enough disk space ({} bytes free, {} allocated to running uploads, {} reserved) for "
-              "{} more bytes; free some space or lower blobs.reserve", options_.path.string(), space.available_bytes,
-              in_flight_bytes_.load(), options_.reserve_bytes, bytes);
+Result<std::unique_ptr<Upload>> Store::create_upload(std::string_view name, std::uint64_t expected_bytes, Reserve reserve) {
+  auto claim = std::make_unique<Ledger::Claim>(*ledger_, reserve);
+  KR_CHECK(claim->grow(expected_bytes));
+  return create_claimed(name, std::move(claim));
 }
 
-Result<std::unique_ptr<Upload>> Store::create_upload(std::string_view name, std::uint64_t expected_bytes, Reserve reserve) {
+Result<std::unique_ptr<Upload>> Store::create_claimed(std::string_view name, std::unique_ptr<Ledger::Claim> claim) {
   if (!name_is_safe(name)) return fail(Code::kInvalidArgument, "invalid upload name \"{:.80}\"", name);
-  KR_CHECK(check_space(expected_bytes, reserve));
   std::filesystem::path path = options_.uploads_path / name;
   KR_TRY(UniqueFd fd, of_disk(file::open(path, O_RDWR | O_CREAT | O_EXCL)));
-  in_flight_bytes_ += expected_bytes;
-  return std::unique_ptr<Upload>(new Upload(*this, std::move(path), std::move(fd), expected_bytes, reserve));
+  return std::unique_ptr<Upload>(new Upload(*this, std::move(path), std::move(fd), std::move(claim)));
 }
 
 Result<Blob> Store::open_blob(const Digest& digest) const {
+  Hold hold = ledger_->open(digest);
   KR_TRY(UniqueFd fd, file::open(path_of(digest), O_RDONLY));
   KR_TRY(const std::uint64_t bytes, file::size(fd.get()));
-  return Blob{.digest = digest, .fd = std::move(fd), .bytes = bytes};
+  return Blob{.digest = digest, .hold = std::move(hold), .fd = std::move(fd), .bytes = bytes};
 }
 
 std::optional<std::string> Store::recent(const Digest& digest) const { return recent_.find(digest.hex(), WallTime()); }
@@ -207,6 +205,7 @@ Result<WallTime> Store::read_at(const Digest& digest) const {
 
 void Store::note_read(const Blob& blob) const {
   keep_recent(blob.digest, blob.fd.get(), blob.bytes);
+  ledger_->note_read(blob.digest, system_clock().wall());
   struct stat status {};
   if (::fstat(blob.fd.get(), &status) != 0) return;
   const auto now = std::chrono::duration_cast<std::chrono::seconds>(system_clock().wall().time_since_epoch());
@@ -219,6 +218,7 @@ bool Store::has(const Digest& digest) const { return size_of(digest).has_value()
 
 Result<> Store::remove_orphan(const Digest& digest) {
   const std::filesystem::path path = path_of(digest);
+  const Hold removing = ledger_->remove(digest, size_of(digest).value_or(0));
   ::unlink(midstates_path(digest).c_str());
   if (::unlink(path.c_str()) != 0) return fail_errno(errno, fmt::format("remove {}", path.string()));
   doubt(digest);
@@ -236,6 +236,7 @@ Result<> Store::set_aside(const Digest& digest) {
   aside += ".damaged";
   ::unlink(midstates_path(digest).c_str());
   if (::rename(path.c_str(), aside.c_str()) != 0) return fail_errno(errno, fmt::format("rename {}", path.string()));
+  ledger_->keep(digest);
   integrity_failures("blob").add();
   log::error("blob.damaged", "digest={} kept={}", digest.str(), aside.string());
   doubt(digest);

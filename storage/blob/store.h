@@ -33,6 +33,7 @@
 #include "src/core/metainfo.h"
 #include "src/core/midstates.h"
 #include "src/core/store_id.h"
+#include "storage/blob/ledger.h"
 #include "storage/blob/midstate_log.h"
 #include "storage/blob/piece_checks.h"
 
@@ -41,7 +42,7 @@ namespace kraken::blob {
 struct Options {
   std::filesystem::path path;
   std::filesystem::path uploads_path;  // on the same filesystem as `path`
-  /// Uploads are refused where they would leave less than this free, counting what others still have to write.
+  /// The space that stays free (ledger.h).
   std::uint64_t reserve_bytes = 0;
   /// False for agents, which verify after an unclean stop instead.
   bool sync = true;
@@ -55,16 +56,10 @@ struct Options {
   std::uint64_t flush_bytes = 32u << 20;
 };
 
-/// What an upload leaves of Options::reserve_bytes.
-enum class Reserve : std::uint8_t {
-  kKept,
-  kHalf,  // for what a pull fetches from a backend, so that pushes cannot take its space
-  kUsed,  // for what is small, and without which the rest is of no use
-};
-
 /// An open blob. Stays readable after the blob was removed or set aside.
 struct Blob {
   Digest digest;
+  Hold hold;  // goes after the descriptor
   UniqueFd fd;
   std::uint64_t bytes = 0;
 };
@@ -98,7 +93,9 @@ class Upload {
   void expect_to_pass_on();
   /// The blob's metainfo is made elsewhere: `piece_sums` will not be called. REQUIRES: no byte has come.
   void expect_no_sums() { summer_.reset(); }
-  /// kDiskFull below the reserve. After an error nothing more can be appended.
+  /// Its space. Any thread.
+  Ledger::Claim& claim() { return *claim_; }
+  /// kDiskFull if it exceeds the claim, and no more space is free. After an error nothing more can be appended.
   Result<> append(std::string_view bytes);
   /// The halves of `append`. One thread may write while another hashes what was written, in the same order.
   Result<> write(std::string_view bytes);
@@ -129,13 +126,15 @@ class Upload {
 
  private:
   friend class Store;
-  Upload(Store& store, std::filesystem::path path, UniqueFd fd, std::uint64_t expected_bytes, Reserve reserve);
-  Result<> reserve(std::uint64_t bytes);
+  Upload(Store& store, std::filesystem::path path, UniqueFd fd, std::unique_ptr<Ledger::Claim> claim);
+  /// Extends the claim to so many bytes, unless it has them. Returns its size.
+  Result<std::uint64_t> claim_until(std::uint64_t end);
   /// Marks the upload as broken, until the caller has succeeded.
   Result<> begin_append();
   /// Counts bytes that are in the file, and hands over each full window.
   Result<> advance(std::uint64_t bytes);
-  void allocate_until(std::uint64_t end);
+  /// Allocates the file up to `allocate_until`, and writes the bytes.
+  Result<> write_claimed(std::string_view bytes, std::uint64_t allocate_until);
   /// Gives [handed_bytes_, bytes()) to the disk.
   Result<> hand_over();
   Result<> sync_bytes();
@@ -147,8 +146,8 @@ class Upload {
 
   Store& store_;
   std::filesystem::path path_;
-  const Reserve reserve_;
-  std::uint64_t reserved_bytes_;    // counted in the store's in_flight_bytes_, not yet written
+  const std::unique_ptr<Ledger::Claim> claim_;  // these two go after the descriptor
+  Hold hold_;                                   // once it is placed
   std::uint64_t handed_bytes_ = 0;  // on their way to the disk, or there
   std::uint64_t allocated_bytes_ = 0;  // what of them lies behind the end is given back with the last byte
   std::shared_ptr<Writeback> writeback_;
@@ -185,6 +184,8 @@ class Store {
   /// `name`: [0-9a-zA-Z.-]+, not in use. `expected_bytes` is 0 where unknown. kDiskFull below the reserve. The store must
   /// outlive the upload.
   Result<std::unique_ptr<Upload>> create_upload(std::string_view name, std::uint64_t expected_bytes, Reserve reserve = Reserve::kKept);
+  /// The same with space that the caller has got from `ledger()`.
+  Result<std::unique_ptr<Upload>> create_claimed(std::string_view name, std::unique_ptr<Ledger::Claim> claim);
 
   /// kNotFound where there is no such file.
   Result<Blob> open_blob(const Digest& digest) const;
@@ -228,11 +229,10 @@ class Store {
   /// The next verify reads every piece again: somebody found one damaged.
   void doubt(const Digest& digest);
 
-  /// kDiskFull where `bytes` more would leave less than the reserve, counting what uploads still have to write.
-  Result<> check_space(std::uint64_t bytes, Reserve reserve = Reserve::kKept) const;
+  /// May be called on a loop.
+  Ledger& ledger() const { return *ledger_; }
   /// kIo: its directory is gone or cannot be written.
   Result<> check_writable() const;
-  std::uint64_t in_flight_bytes() const { return in_flight_bytes_.load(); }
   std::filesystem::path path_of(const Digest& digest) const;
 
  private:
@@ -245,10 +245,10 @@ class Store {
   void keep_recent(const Digest& digest, int fd, std::uint64_t bytes) const;
 
   Options options_;
+  const std::shared_ptr<Ledger> ledger_;
   StoreId id_{};
   bool id_is_new_ = false;
   UniqueFd lock_;
-  std::atomic<std::uint64_t> in_flight_bytes_{0};
   std::unique_ptr<Syncer> syncer_;
   mutable TtlCache<std::string> recent_{128};  // 4 MB at most
   std::mutex mutex_;  // all below

@@ -23,16 +23,12 @@ constexpr const char* kAnew = ".anew";  // behind the name of an upload that is 
 
 }  // namespace
 
-Upload::Upload(Store& store, std::filesystem::path path, UniqueFd fd, std::uint64_t expected_bytes, Reserve reserve)
-    : store_(store),
-      path_(std::move(path)),
-      reserve_(reserve),
-      reserved_bytes_(expected_bytes),
-      writeback_(std::make_shared<Writeback>(std::move(fd))) {}
+Upload::Upload(Store& store, std::filesystem::path path, UniqueFd fd, std::unique_ptr<Ledger::Claim> claim)
+    : store_(store), path_(std::move(path)), claim_(std::move(claim)), writeback_(std::make_shared<Writeback>(std::move(fd))) {}
 
 Upload::~Upload() {
-  store_.in_flight_bytes_ -= reserved_bytes_;
   if (placed_) return;
+  claim_->discard();
   store_.syncer_->withdraw(writeback_);
   for (const char* suffix : {"", kAnew}) {
     const std::string path = path_.string() + suffix;
@@ -42,12 +38,10 @@ Upload::~Upload() {
 
 int Upload::fd() const { return writeback_->fd.get(); }
 
-Result<> Upload::reserve(std::uint64_t bytes) {
-  const std::uint64_t reserved = std::min(bytes, reserved_bytes_);
-  if (bytes > reserved) KR_CHECK(store_.check_space(bytes - reserved, reserve_));
-  reserved_bytes_ -= reserved;
-  store_.in_flight_bytes_ -= reserved;
-  return {};
+Result<std::uint64_t> Upload::claim_until(std::uint64_t end) {
+  const std::uint64_t claimed = claim_->bytes();
+  if (end > claimed) KR_CHECK(claim_->grow(end - claimed));
+  return std::max(claimed, end);
 }
 
 void Upload::expect_sha512() {
@@ -83,8 +77,21 @@ Result<> Upload::advance(std::uint64_t bytes) {
 
 Result<> Upload::write(std::string_view bytes) {
   KR_CHECK(begin_append());
-  KR_CHECK(reserve(bytes.size()));
-  allocate_until(bytes_ + bytes.size());
+  const std::uint64_t end = bytes_ + bytes.size();
+  KR_TRY(const std::uint64_t claimed, claim_until(end));
+  // A window at a time, from the second on: else ext4 books each block as it is written, for a third of what a write costs.
+  const std::uint64_t window = store_.options_.window_bytes;
+  const bool allocates = !passes_on_ && end > std::max(allocated_bytes_, window);
+  const std::uint64_t until = allocates ? std::min((end + window - 1) / window * window, claimed) : 0;
+  return claim_->use(std::max(end, until), [&] { return write_claimed(bytes, until); });
+}
+
+Result<> Upload::write_claimed(std::string_view bytes, std::uint64_t allocate_until) {
+  if (const std::uint64_t first = std::max(allocated_bytes_, bytes_); allocate_until > first) {
+    allocated_bytes_ = allocate_until;
+    // Where the file system cannot do this, or has no room, the write will say what is wrong.
+    (void)::fallocate(fd(), FALLOC_FL_KEEP_SIZE, static_cast<off_t>(first), static_cast<off_t>(allocate_until - first));
+  }
   while (!bytes.empty()) {
     const std::string_view part = bytes.substr(0, kPassBytes);
     KR_CHECK(file::write_at(fd(), part, bytes_));
@@ -99,7 +106,8 @@ Result<> Upload::write(std::string_view bytes) {
 Result<> Upload::adopt(const VerifiedPieces& verified) {
   KR_CHECK(begin_append());
   for (const auto& [bytes, sum] : verified.pieces) {
-    KR_CHECK(reserve(bytes));
+    KR_CHECK(claim_until(bytes_ + bytes));
+    KR_CHECK(claim_->use(bytes_ + bytes, [] { return Result<>(); }));
     if (summer_) summer_->add_piece(sum, bytes);
     KR_CHECK(advance(bytes));
   }
@@ -112,16 +120,6 @@ Result<> Upload::adopt(const VerifiedPieces& verified) {
   }
   broken_ = false;
   return {};
-}
-
-/// A window at a time, from the second on: else ext4 books each block as it is written, for a third of what a write costs. Where the file
-/// system cannot, or has no room, the write will say what is wrong.
-void Upload::allocate_until(std::uint64_t end) {
-  const std::uint64_t window = store_.options_.window_bytes;
-  if (passes_on_ || end <= std::max(allocated_bytes_, window)) return;
-  const std::uint64_t first = std::max(allocated_bytes_, bytes());
-  allocated_bytes_ = (end + window - 1) / window * window;
-  (void)::fallocate(fd(), FALLOC_FL_KEEP_SIZE, static_cast<off_t>(first), static_cast<off_t>(allocated_bytes_ - first));
 }
 
 Result<> Upload::hand_over() {
@@ -184,7 +182,8 @@ Result<> Upload::read_back(const std::function<Result<>(std::string_view, std::u
 /// A sync that failed proves nothing when it is repeated: the kernel may have dropped the pages and forgotten the error. So the bytes are
 /// read back, compared with the digest, and written to another file, which has a sync of its own.
 Result<> Upload::write_anew() {
-  KR_CHECK(store_.check_space(bytes(), reserve_));
+  Ledger::Claim second(store_.ledger(), claim_->reserve());
+  KR_CHECK(second.grow(bytes()));
   std::filesystem::path anew = path_;
   anew += kAnew;
   KR_TRY(const UniqueFd to, file::open(anew, O_RDWR | O_CREAT | O_TRUNC));
@@ -229,6 +228,7 @@ Result<> Upload::place() {
   }
   log_->keep_as(store_.midstates_path(*finished_));
   store_.keep_recent(*finished_, fd(), bytes_);
+  hold_ = claim_->place(*finished_);
   placed_ = true;
   lost_ = false;
   return {};

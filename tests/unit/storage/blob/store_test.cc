@@ -92,7 +92,7 @@ TEST_F(StoreTest, AdoptedPiecesCountAsAppendedOnes) {
     EXPECT_FALSE(upload->finish(Digest::of("another blob")));
     ASSERT_TRUE(upload->finish(metainfo.digest));
     EXPECT_EQ(upload->piece_sums(kPiece), metainfo.piece_sums);
-    EXPECT_EQ(store_->in_flight_bytes(), 0U);
+    EXPECT_EQ(store_->ledger().usage().reserved, 0U);
     ASSERT_TRUE(upload->place());
     const auto hashes = store_->open_midstates(metainfo.digest)->hashes(metainfo, 0, 9).value();
     for (std::size_t piece = 0; piece < hashes.size(); ++piece) EXPECT_EQ(hashes[piece], states[8 * piece + 7]);
@@ -161,7 +161,7 @@ TEST_F(StoreTest, AnUploadBecomesABlobWithItsSums) {
   EXPECT_EQ(read, content);
   EXPECT_EQ(store_->path_of(digest), folder_ / "blobs" / digest.hex().substr(0, 2) / digest.hex().substr(2, 2) / digest.hex());
   EXPECT_EQ(uploads(), 0U);
-  EXPECT_EQ(store_->in_flight_bytes(), 0U);
+  EXPECT_EQ(store_->ledger().usage().reserved, 0U);
 }
 
 TEST_F(StoreTest, ABlobTakesNoMoreOfTheDiskThanItsBytes) {
@@ -299,7 +299,7 @@ TEST_F(StoreTest, WhatUploadsStillHaveToWriteCountsAsUsed) {
   EXPECT_EQ(store_->create_upload("second", free / 2).error().code, Code::kDiskFull);
   EXPECT_EQ(uploads(), 1U);
   most->reset();
-  EXPECT_EQ(store_->in_flight_bytes(), 0U);
+  EXPECT_EQ(store_->ledger().usage().reserved, 0U);
   EXPECT_TRUE(store_->create_upload("second", free / 2));
 }
 
