@@ -30,6 +30,9 @@ struct Counters {
       metrics::counter("kraken_blobs_written_back_bytes_total", "Blob bytes that this node wrote to backends");
   metrics::Counter& refreshed_bytes =
       metrics::counter("kraken_blobs_refreshed_bytes_total", "Blob bytes that this node fetched from backends");
+  metrics::Counter& passed_bytes =
+      metrics::counter("kraken_blobs_passed_through_bytes_total",
+                       "Blob bytes sent from a backend to a client, because no node had room for them");
   metrics::Counter& evicted_bytes = metrics::counter(
       "kraken_blobs_evicted_bytes_total", "Blob bytes evicted from this node's disk that remain in a durable backend");
   metrics::Counter& condemned = metrics::counter(

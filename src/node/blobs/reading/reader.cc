@@ -1,5 +1,6 @@
 #include "src/node/blobs/reading/reader.h"
 
+#include "src/node/blobs/reading/passed.h"
 #include "src/node/metadata/lost.h"
 
 namespace kraken::blobs {
@@ -76,7 +77,7 @@ net::Task<SourcePtr> Reader::open(Checked blob, ReadOptions options) {
     first.length = options.range->length;
   }
   auto providers = row ? stored_.providers(blob.digest, *row) : std::vector<content::Provider>();
-  providers.emplace_back(std::bind_front(&Reader::from_backend, retain(this), blob, options,
+  providers.emplace_back(std::bind_front(&Reader::fetched_or_passed, retain(this), blob, options,
                                          row ? std::nullopt : std::optional(row.error())));
   if (row) {
     KR_CO_TRY(const http::Range range, content::range_within(row->size, first.offset, first.length));
@@ -99,6 +100,20 @@ net::Task<> Reader::fetch(Checked blob, Error missing, Duration patience) {
   if (!may_have) co_return std::unexpected(std::move(missing));
   const auto fetched = co_await cache_.await_refresh(blob.permit.name(), blob.digest, patience);
   co_return !fetched && fetched.error().code == Code::kNotFound ? std::unexpected(std::move(missing)) : fetched;
+}
+
+net::Task<SourcePtr> Reader::fetched_or_passed(Checked blob, ReadOptions options, std::optional<Error> missing,
+                                               const content::Attempt& attempt) {
+  auto fetched = co_await from_backend(blob, options, std::move(missing), attempt);
+  if (fetched || fetched.error().code != Code::kDiskFull || attempt.must_be_verified) co_return fetched;
+  // An agent takes a piece from the origin port as proof that the blob is being stored, and would wait for that.
+  if (!options.waits && options.range) co_return fetched;
+  const std::string& name = blob.permit.name();
+  const backend::Place* const place = name.empty() ? nullptr : cache_.place_of(name);
+  if (place == nullptr) co_return fetched;
+  auto passed = co_await pass_through(*place, metadata_, name, blob.digest, attempt);
+  if (passed || passed.error().code == Code::kRangeNotSatisfiable) co_return passed;
+  co_return fetched;
 }
 
 net::Task<SourcePtr> Reader::from_backend(Checked blob, ReadOptions options, std::optional<Error> missing,

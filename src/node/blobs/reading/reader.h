@@ -32,7 +32,10 @@ class Reader final : public Component, public content::Blobs {
   /// The repository that has to have the blob; none if the permit covers all.
   Result<std::optional<Repository>> member(const content::Permit& permit) const;
   net::Task<bool> may_be_in_backend(content::Checked blob, Code missing);
-  /// The last provider. `missing`: why there is no record; none if its holders have passed.
+  /// The last provider: `from_backend`, or else straight from the backend if no node has room for the blob.
+  net::Task<content::SourcePtr> fetched_or_passed(content::Checked blob, content::ReadOptions options,
+                                                  std::optional<Error> missing, const content::Attempt& attempt);
+  /// `missing`: why there is no record; none if its holders have passed.
   net::Task<content::SourcePtr> from_backend(content::Checked blob, content::ReadOptions options,
                                              std::optional<Error> missing, const content::Attempt& attempt);
 
