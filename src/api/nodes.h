@@ -18,12 +18,14 @@ struct FromStore {
 
 struct StoreState {
   StoreId store{};
-  bool is_full = false;  // its disk takes no uploads
-  bool evicts = false;   // its disk is so full that it drops blobs which a durable backend has
+  bool is_full = false;                       // its disk takes no uploads
+  bool evicts = false;                        // its disk is so full that it drops blobs which a durable backend has
+  std::optional<std::uint64_t> pin_budget{};  // bytes
   void headers(this auto& s, auto each) {
     each("Kraken-Store", s.store, Presence::kRequired);
     each("Kraken-Store-Full", s.is_full);
     each("Kraken-Store-Evicts", s.evicts);
+    each("Kraken-Store-Pin-Budget", s.pin_budget);
   }
 };
 
@@ -32,10 +34,12 @@ struct BlobHead {
   bool is_fetched = false;               // they come from a backend, so they may use a part of the disk's reserve
   bool has_midstates = false;            // they are framed as src/node/blobs/receiving/spans.h says
   std::optional<std::uint64_t> bytes{};  // of the whole blob, where the body has another length
+  std::optional<std::uint64_t> announced_bytes{};  // of a growing blob: as many as its client has announced so far
   void headers(this auto& s, auto each) {
     each("Kraken-Fetched", s.is_fetched);
     each("Kraken-Midstates", s.has_midstates);
     each("Kraken-Blob-Bytes", s.bytes);
+    each("Kraken-Announced-Bytes", s.announced_bytes);
   }
 };
 

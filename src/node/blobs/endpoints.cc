@@ -27,7 +27,10 @@ net::Task<FromStore> when_done(Service& service, net::Task<> work) {
 
 net::Task<api::StoreState> serve_store(Service& service) {
   const auto room = co_await service.disk.has_room_here();
-  co_return api::StoreState{.store = service.store_id(), .is_full = room && !*room, .evicts = service.disk.evicts()};
+  co_return api::StoreState{.store = service.store_id(),
+                            .is_full = room && !*room,
+                            .evicts = service.disk.evicts(),
+                            .pin_budget = service.disk.pin_budget()};
 }
 
 net::Task<> serve_have(Service& service, http::Exchange& exchange, BetweenNodes::Blob request) {
@@ -48,8 +51,8 @@ net::Task<FromStore> serve_stage(Service& service, http::Exchange& exchange, Bet
   const auto bytes = head.has_midstates ? head.bytes : exchange.request().content_length;
   const Framing framing = head.has_midstates ? Framing::kWithMidstates : Framing::kPlain;
   const auto reserve = head.is_fetched ? blob::Reserve::kHalf : blob::Reserve::kKept;
-  KR_CO_CHECK(
-      co_await service.replicas.stage_here(request.name, request.digest, bytes, body_of(exchange), framing, reserve));
+  KR_CO_CHECK(co_await service.replicas.stage_here(request.name, request.digest, bytes, body_of(exchange), framing,
+                                                   reserve, head.announced_bytes.value_or(0)));
   co_return FromStore{service.store_id()};
 }
 

@@ -77,9 +77,10 @@ net::Task<std::vector<Repository>> BlobRows::get_members(Digest digest) {
   co_return std::move(answer.repositories);
 }
 
-net::Task<std::vector<state::BlobUser>> BlobRows::get_users(Digest digest, Repository from, bool first_only) {
+net::Task<std::vector<state::BlobUser>> BlobRows::get_users(Digest digest, Repository from, bool first_only,
+                                                            Read read) {
   state::GetBlobUsers question{digest, std::move(from), first_only};
-  KR_CO_TRY(auto answer, co_await ask(client_, client_.shards().of(digest), std::move(question), Read::kLinearizable));
+  KR_CO_TRY(auto answer, co_await ask(client_, client_.shards().of(digest), std::move(question), read));
   co_return std::move(answer.users);
 }
 

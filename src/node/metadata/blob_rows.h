@@ -47,7 +47,8 @@ class BlobRows {
   /// Returns at most state::kMembersShown repositories that have the blob. One that all may read may have none.
   net::Task<std::vector<Repository>> get_members(Digest digest);
   /// See state::GetBlobUsers.
-  net::Task<std::vector<state::BlobUser>> get_users(Digest digest, Repository from = {}, bool first_only = false);
+  net::Task<std::vector<state::BlobUser>> get_users(Digest digest, Repository from = {}, bool first_only = false,
+                                                    Read read = Read::kLinearizable);
   /// Returns what keeps the blob.
   net::Task<state::NeedsAnswer> get_needs(Digest digest);
   /// Returns the task that deletes the blob from that backend. Without one, no delete can take effect there.

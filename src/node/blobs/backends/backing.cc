@@ -1,5 +1,6 @@
 #include "src/node/blobs/backends/backing.h"
 
+#include <algorithm>
 #include <set>
 
 #include "src/base/log.h"
@@ -100,6 +101,18 @@ Result<> may_leave(const Digest& digest, const metadata::BlobFound& found, const
   if (row.size <= kSmallBlobBytes && !(what.small && row.is_cached())) return must_stay(digest, "it is too small");
   if (!(row.has_durable_backend() ? what.durable : what.cached)) return must_stay(digest, "no durable backend has it");
   return {};
+}
+
+bool has_upstream(const backend::Backends& backends) {
+  return std::ranges::any_of(backends.places(), [](const auto& place) { return !place->is_written; });
+}
+
+net::Task<bool> can_get_back(const backend::Backends& backends, metadata::Client& metadata, Digest digest,
+                             metadata::BlobRow row, metadata::Read read) {
+  KR_CO_TRY(const auto users, co_await metadata.blobs.get_users(digest, {}, false, read));
+  if (users.size() >= metadata::state::kBlobUsersMax) co_return false;
+  const auto required = required_backends(backends, digest, row, users);
+  co_return required.has_value() && (!required->empty() || !users.empty() || row.is_cached());
 }
 
 net::Task<Left> leave_to_backend(const backend::Backends& backends, metadata::Client& metadata, Digest digest,

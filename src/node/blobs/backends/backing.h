@@ -22,6 +22,13 @@ net::Task<bool> is_being_purged(const backend::Place& place, metadata::Client& m
 /// kConflict: the store's copy has to stay, whatever the backends say. kNotFound: no such blob.
 Result<> may_leave(const Digest& digest, const metadata::BlobFound& found, const StoreId& store, Evictable what = {});
 
+/// Whether any backend is only read, so that blobs can be cached from it.
+bool has_upstream(const backend::Backends& backends);
+
+/// Whether, by the records alone, every repository that uses the blob could fetch it again.
+net::Task<bool> can_get_back(const backend::Backends& backends, metadata::Client& metadata, Digest digest,
+                             metadata::BlobRow row, metadata::Read read);
+
 struct Left {
   std::uint64_t bytes = 0;                  // that the store may remove now
   const backend::Place* lost_by = nullptr;  // or: the copy stays, as this backend lacks it and has to get it again

@@ -35,6 +35,7 @@ void Uploads::follow(const std::shared_ptr<Session>& session, std::optional<std:
   const std::optional<Digest>& digest = session->hints.digest;
   if (!digest && owners_count() < ring_.get()->size()) return;
   session->following = true;
+  session->announced = bytes;
   std::vector<std::string> others = owners(digest.value_or(Digest()));
   if (std::erase(others, options_.self) == 0) session->upload->expect_to_pass_on();
   for (std::string& label : others) {
@@ -69,7 +70,8 @@ net::Task<void> Uploads::send_growing(std::shared_ptr<Session> session, std::sha
   Body body{.fd = session->upload->fd(),
             .grown = [session](std::uint64_t sent) { return until_received(session, sent + 1); },
             .midstates = midstates_to_send(*session->upload),
-            .is_fetched = session->hints.reserve == blob::Reserve::kHalf};
+            .is_fetched = session->hints.reserve == blob::Reserve::kHalf,
+            .announced = session->announced};
   Result<> staged =
       fail(Code::kOverloaded, "too many replicas are being streamed during uploads (limit {})", kFollowingMax);
   if (++following_ <= kFollowingMax)

@@ -148,7 +148,7 @@ net::Task<UploadId> Uploads::start_upload(UploadHints hints) {
           *hints.bytes, piece_length, kPiecesMax);
     }
   }
-  KR_CO_CHECK(co_await disk_.make_room(hints.bytes.value_or(0), hints.reserve));
+  KR_CO_CHECK(co_await disk_.check_fits(hints.bytes.value_or(0), hints.reserve));
   std::array<char, 16> random{};
   random_bytes(std::as_writable_bytes(std::span(random)));
   const UploadId id = UploadId::make(options_.self, {random.data(), random.size()});
@@ -287,7 +287,6 @@ net::Task<std::uint64_t> Uploads::receive(UploadId id, std::optional<std::uint64
                    "a blob of {} bytes exceeds the limit of {} pieces; raise metainfogen.piece_lengths",
                    there + *length, kPiecesMax);
   }
-  body = disk_.making_room(std::move(body), session->hints.reserve);
   if (!session->upload) {
     std::string first(std::min<std::uint64_t>(kFirstBytes, length.value_or(kFirstBytes)), '\0');
     std::size_t got = 0;
@@ -311,6 +310,13 @@ net::Task<std::uint64_t> Uploads::receive(UploadId id, std::optional<std::uint64
     KR_CO_CHECK(admitted);
     body = metered(session->meter, there, std::move(body));
   }
+  if (!length) {
+    body = disk_.reserving(session->upload, std::move(body));
+  } else if (*length > 0) {
+    const auto reserved = co_await disk_.reserve(session->upload, *then);
+    if (!reserved && reserved.error().code == Code::kDiskFull) forget(session);
+    KR_CO_CHECK(reserved);
+  }
   if (last && last->digest && !session->hints.digest) {
     const std::scoped_lock lock(mutex_);
     session->hints.digest = last->digest;
@@ -326,6 +332,8 @@ net::Task<std::uint64_t> Uploads::receive(UploadId id, std::optional<std::uint64
     session->grown.notify();
   };
   auto appended = co_await ingest(std::move(to), length, std::move(body));
+  // A client that pauses keeps no more than it has sent, unless it has announced the size of the whole.
+  if (!appended || !session->hints.bytes) session->upload->claim().trim();
   if (!appended) {
     const Code code = appended.error().code;
     if (code == Code::kDiskFull || code == Code::kIo || code == Code::kTooLarge || code == Code::kDenied)

@@ -39,6 +39,7 @@ struct Session {
   std::atomic<bool> abandoned{false};
   std::vector<std::shared_ptr<Follower>> followers;  // set by the first append
   bool following = false;
+  std::optional<std::uint64_t> announced;      // its length at least, as known when the followers began
   std::optional<std::string> swarm_namespace;  // set: the followers take their copies from the swarm
   /// Where the body of a request began that got no good answer yet: it may come again. Of whoever has the lease.
   std::optional<std::uint64_t> unanswered;

@@ -1,28 +1,33 @@
 #pragma once
-// The free space and the load of this node's blob disk. Threads: any loop.
+// This node's blob disk: waiting for its space, which the store's ledger assigns, and its health and load.
+// Threads: any loop.
 
+#include "src/net/event.h"
 #include "src/node/blobs/component.h"
-#include "src/node/blobs/upkeep/evictable.h"
 
 namespace kraken::blobs {
 
 class Disk : public Component {
  public:
-  using Component::Component;
+  /// A request gives up after so long without an eviction for it.
+  static constexpr Duration kPatience = std::chrono::seconds(10);
 
-  /// Evicts blobs until an upload of so many bytes fits, and returns whether it evicted any. Called before an upload is
-  /// refused.
-  using Reclaimer = std::function<net::Task<bool>(std::uint64_t bytes, blob::Reserve reserve, Evictable what)>;
-  /// REQUIRES: before the first upload.
-  void set_reclaimer(Reclaimer reclaimer);
-  /// Evicts blobs if `bytes` do not fit. kDiskFull: they still do not, or the disk has failed.
-  net::Task<void> make_room(std::uint64_t bytes, blob::Reserve reserve = blob::Reserve::kKept) {
-    return take_room(bytes, reserve, {});
+  explicit Disk(Resources& resources) : Component(resources) { publish_usage(); }
+
+  // These wait for the ledger's decision. kDiskFull: the bytes cannot fit, or the disk has failed.
+
+  /// Takes no space, and evicts nothing.
+  net::Task<void> check_fits(std::uint64_t bytes, blob::Reserve reserve) {
+    return await({.reserve = reserve, .bytes = bytes});
   }
-  /// A file with `bytes` allocated to it. Evicts again if other uploads took the space that `make_room` had freed.
+  /// A file with space for so many bytes.
   net::Task<std::shared_ptr<blob::Upload>> create_upload(std::string name, std::uint64_t bytes, blob::Reserve reserve);
-  /// A body that makes room for itself as it is read.
-  http::BodyReader making_room(http::BodyReader body, blob::Reserve reserve);
+  /// Extends the upload's space to so many bytes in all, unless it has them.
+  net::Task<void> reserve(std::shared_ptr<blob::Upload> upload, std::uint64_t bytes, std::uint64_t ahead_bytes = 0);
+  /// For a body of unknown length, which reserves its space as it is read. REQUIRES: nothing writes to the upload.
+  http::BodyReader reserving(std::shared_ptr<blob::Upload> upload, http::BodyReader body);
+
+  /// Never waits for the evictor.
   net::Task<bool> has_room_here();
   /// The label of another node that takes uploads, for a node whose disk is full. kDiskFull: none does.
   net::Task<std::string> room_elsewhere();
@@ -38,6 +43,12 @@ class Disk : public Component {
   /// has.
   bool evicts() const { return evicts_; }
   void set_evicts(bool evicts) { evicts_ = evicts; }
+  std::uint64_t pin_budget() const { return ledger_.pin_budget(); }
+
+  /// Notified when a request begins to wait, or waits for something else.
+  net::Event& demand() { return demand_; }
+  /// Has the seeder close these blobs, each as soon as no peer reads it.
+  net::Task<void> stop_seeding(std::vector<Digest> digests);
 
   /// A push has used the disk or the log from `began` until now.
   void note_push(MonotonicTime began);
@@ -46,31 +57,20 @@ class Disk : public Component {
   Duration push_load() const { return Duration(push_load_.load()); }
 
  private:
-  struct BodyProgress {
-    std::uint64_t read = 0;
-    std::uint64_t checked = 0;  // room was made up to this offset
-  };
+  class ReservingBody;
 
-  /// Takes space once it is free, on the file pool. kDiskFull: another upload took it first.
-  using Allocate = std::function<Result<>()>;
+  /// The wish's claim outlives the call.
+  net::Task<void> await(blob::Ledger::Wish wish);
+  /// Corrects the ledger. kDiskFull: the disk has failed.
+  net::Task<void> measure();
+  void publish_usage() const;
 
-  net::Task<void> take_room(std::uint64_t bytes, blob::Reserve reserve, Allocate allocate);
-  /// For a fetch, which may use half of the reserve, and waits for the space of blobs that were just evicted.
-  net::Task<void> borrow_room(std::uint64_t bytes, Allocate allocate);
-  net::Task<void> evict_for(std::uint64_t bytes, blob::Reserve reserve, Allocate allocate = {});
-  net::Task<void> reclaim(std::uint64_t bytes, blob::Reserve reserve, Evictable what);
-  net::Task<std::size_t> read_with_room(http::BodyReader body, blob::Reserve reserve,
-                                        std::shared_ptr<BodyProgress> progress, std::span<char> into);
-
-  Reclaimer reclaimer_;  // read once can_reclaim_ is set
-  std::atomic<bool> can_reclaim_{false};
-  std::atomic<std::uint64_t> evictions_{0};     // reclaims that evicted something
-  std::atomic<MonotonicTime> freeing_until_{};  // until then, readers may keep an evicted blob's file open
+  blob::Ledger& ledger_ = store_.ledger();
+  net::Event demand_;
   std::atomic<Room> room_{Room::kHere};
   std::atomic<bool> evicts_{false};
   std::atomic<bool> is_short_{false};  // of space
   std::atomic<Duration::rep> push_load_{0};
-  std::atomic<MonotonicTime> borrowed_until_{};  // until then, fetched blobs may stay in the reserve
   mutable std::mutex mutex_;
   std::string failure_;  // guarded by mutex_
 };

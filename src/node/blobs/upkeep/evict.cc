@@ -13,8 +13,7 @@ constexpr Duration kLockTimeout = std::chrono::seconds(60);
 
 net::Task<std::uint64_t> BackendCache::evict(Digest digest, Evictable what) {
   if (options_.backends == nullptr) co_return fail(Code::kConflict, "cannot evict blobs: no backends are configured");
-  what.cached = what.cached &&
-                std::ranges::any_of(options_.backends->places(), [](const auto& place) { return !place->is_written; });
+  what.cached = what.cached && has_upstream(*options_.backends);
   // Most blobs stay, and this node's replica knows that without asking anybody.
   KR_CO_TRY(const auto known, co_await metadata_.blobs.get(digest, false, metadata::Read::kLocal));
   KR_CO_CHECK(may_leave(digest, known, store_.id(), what));

@@ -14,4 +14,6 @@ struct Evictable {
   bool small = false;   // also small cached ones, such as manifests
 };
 
+inline constexpr Evictable kAnyBlob{.cached = true, .small = true};
+
 }  // namespace kraken::blobs

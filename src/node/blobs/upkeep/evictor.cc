@@ -5,220 +5,239 @@
 
 #include "src/base/log.h"
 #include "src/node/blobs/backends/backend_cache.h"
-#include "src/node/blobs/counters.h"
-#include "src/node/blobs/runs.h"
+#include "src/node/blobs/backends/backing.h"
 #include "src/node/blobs/upkeep/disk.h"
-#include "src/node/blobs/upkeep/eviction_queue.h"
 #include "src/node/metadata/pages.h"
+#include "src/node/metadata/worth.h"
 
 namespace kraken::blobs {
 namespace {
 
-constexpr Duration kRestPerRow = std::chrono::milliseconds(1);  // between two scans that nobody waits for
+constexpr Duration kRestPerRow = std::chrono::milliseconds(1);  // for which a survey stays current
+constexpr Duration kWatchInterval = std::chrono::seconds(2);
+// Nothing tells this node when a blob that it waits for is committed or written back.
+constexpr Duration kBusyInterval = std::chrono::milliseconds(200);
 constexpr std::uint32_t kQuietPercent = 5;
-constexpr int kRecentLooks = 5;  // within so many intervals
-constexpr int kFailuresMax = 5;  // of a backend, in one round
+constexpr int kRecentLooks = 5;            // within so many intervals
+constexpr std::size_t kVictimsMax = 1000;  // confirmed before the first one goes
+constexpr std::size_t kDoubtedMax = 1000;  // in one survey
 
 std::uint64_t share(std::uint64_t bytes, std::uint32_t percent) { return bytes / 100 * percent; }
 
 }  // namespace
 
-struct Evictor::Impl {
-  Impl(EvictorOptions with, metadata::Client& client, Service& service, blob::Store& files, net::FilePool& on,
-       net::Workers& workers, net::Loop& loop)
-      : options(std::move(with)),
-        metadata(client),
-        blobs(service),
-        store(files),
-        pool(on),
-        scope(workers, loop.executor()) {}
-
-  net::Task<void> round();
-  net::Task<bool> reclaim(std::uint64_t bytes, blob::Reserve reserve, Evictable what);
-  struct Goal {
-    Evictable what;
-    WallTime read_before;
-    std::function<bool(std::uint64_t)> is_enough;  // of the bytes freed; may block
-    std::uint64_t freed = 0;
-    bool is_met = false;
-    std::optional<std::set<Digest>> pinned = {};
-    int failures = 0;
-  };
-  /// Uses up the queue, and then a new one if `may_scan`.
-  net::Task<void> evict(Goal& goal, bool may_scan);
-  net::Task<void> evict_queued(Goal& goal, bool with_unknown);
-  /// Fills the queue from the blobs' rows. Callers share a running scan.
-  net::Task<void> scan();
-  net::Task<void> scan_now();
-  net::Task<std::size_t> scan_shard(metadata::ShardId shard);
-  bool is_scan_due() const { return system_clock().monotonic() >= scan_after; }
-  /// Nobody has read it for Options::idle if not since then; none while this process is younger than that. Counted from
-  /// the start by the monotonic clock: a wall clock that jumps makes nothing old.
-  std::optional<WallTime> idle_before() const;
-  /// Bytes that have to go. Tells the service whether any do.
-  Result<std::uint64_t> excess() const;
-
-  const EvictorOptions options;
-  metadata::Client& metadata;
-  Service& blobs;
-  blob::Store& store;
-  net::FilePool& pool;
-  const MonotonicTime began = system_clock().monotonic();
-  const WallTime began_wall = system_clock().wall();
-  std::array<MonotonicTime, 2> reclaim_after{};  // by Evictable::cached; the service runs one reclaim at a time
-  EvictionQueue queue;
-  MonotonicTime scan_after{};
-  Runs scans;
-  net::WorkerScope scope;
-};
-
-Result<std::uint64_t> Evictor::Impl::excess() const {
-  KR_TRY(const file::DiskSpace space, options.space());
-  const bool has_room = store.check_space(share(space.total_bytes, kQuietPercent)).has_value();
-  if (options.above == 0) {
-    if (has_room) blobs.disk.set_evicts(false);
-    return std::uint64_t{0};
-  }
-  const std::uint64_t used = space.total_bytes - std::min(space.available_bytes, space.total_bytes);
-  const std::uint32_t down_to = std::min(options.down_to, options.above);
-  if (used <= share(space.total_bytes, options.above)) {
-    // Not at once: repair would bring back what has just gone.
-    if (has_room && used <= share(space.total_bytes, down_to - std::min(down_to, kQuietPercent)))
-      blobs.disk.set_evicts(false);
-    return std::uint64_t{0};
-  }
-  blobs.disk.set_evicts(true);
-  return used - share(space.total_bytes, down_to);
-}
-
-net::Task<std::size_t> Evictor::Impl::scan_shard(metadata::ShardId shard) {
+struct Evictor::Scan {
+  blob::Survey found;
+  std::set<Digest> pinned;
   std::size_t rows = 0;
-  for (metadata::Pages pages(metadata, shard, metadata::state::ListBlobs(), metadata::Read::kLocal);
-       pages.has_next();) {
-    KR_CO_TRY(const auto page, co_await pages.next());
-    std::vector<std::pair<EvictionQueue::Kind, EvictionQueue::Entry>> found;
-    for (const auto& [digest, row] : page.blobs)
-      if (const auto kind = EvictionQueue::kind_of(row); kind && row.holder(store.id()) != nullptr)
-        found.push_back({*kind, {{}, digest}});
-    const auto add_times = [&] {
-      for (auto& [kind, entry] : found) entry.read_at = store.read_at(entry.digest).value_or(WallTime::max());
-      return Result<>();
-    };
-    if (!found.empty()) KR_CO_CHECK(co_await pool.run(add_times));
-    for (const auto& [kind, entry] : found) queue.add(kind, entry);
-    rows += page.blobs.size();
-  }
-  co_return rows;
-}
-
-net::Task<void> Evictor::Impl::scan_now() {
-  queue.begin_scan();
-  Duration rest{};
-  for (std::uint32_t i = 0; i < metadata.shards().count(); ++i) {
-    const auto rows = co_await scan_shard(metadata.shards().at(i));
-    if (!rows && rows.error().code == Code::kCancelled) co_return std::unexpected(rows.error());
-    rest += kRestPerRow * static_cast<std::int64_t>(rows.value_or(0));
-  }
-  scan_after = system_clock().monotonic() + rest;
-  co_return Result<>();
-}
-
-net::Task<void> Evictor::Impl::scan() {
-  return scans.join(scope, "eviction scan", [this](const auto&) { return scan_now(); }, std::chrono::hours(1));
-}
-
-std::optional<WallTime> Evictor::Impl::idle_before() const {
-  const Duration age = system_clock().monotonic() - began;
-  if (options.idle <= Duration::zero() || age < options.idle) return std::nullopt;
-  return began_wall + std::chrono::duration_cast<WallTime::duration>(age - options.idle);
-}
-
-net::Task<void> Evictor::Impl::evict_queued(Goal& goal, bool with_unknown) {
-  while (!goal.is_met) {
-    const auto next = queue.pop(goal.what, goal.read_before, with_unknown);
-    if (!next) break;
-    if (!goal.pinned) {
-      KR_CO_TRY(goal.pinned, co_await options.pinned());
-    }
-    const auto read_at = co_await pool.run([&] { return store.read_at(next->digest); });
-    if (!read_at || *read_at != next->read_at || goal.pinned->contains(next->digest)) continue;
-    const auto evicted = co_await blobs.cache.evict(next->digest, goal.what);
-    if (evicted) {
-      goal.freed += *evicted;
-      KR_CO_TRY(goal.is_met, co_await pool.run([&]() -> Result<bool> { return goal.is_enough(goal.freed); }));
-      continue;
-    }
-    const Code code = evicted.error().code;
-    if (code == Code::kCancelled) co_return std::unexpected(evicted.error());
-    if (code == Code::kConflict || code == Code::kNotFound) continue;
-    log::info("blobs.not_evicted", "digest={} error=\"{}\"", next->digest.str(), evicted.error().detail);
-    if (++goal.failures == kFailuresMax) goal.what.durable = false;  // cached blobs need no backend's answer
-  }
-  co_return Result<>();
-}
-
-net::Task<void> Evictor::Impl::evict(Goal& goal, bool may_scan) {
-  KR_CO_CHECK(co_await evict_queued(goal, false));
-  for (; !goal.is_met && (may_scan || queue.has_more(goal.what)); may_scan = false) {
-    KR_CO_CHECK(co_await scan());
-    KR_CO_CHECK(co_await evict_queued(goal, true));
-  }
-  if (goal.freed > 0) log::info("blobs.evicted", "bytes={}", goal.freed);
-  co_return Result<>();
-}
-
-net::Task<bool> Evictor::Impl::reclaim(std::uint64_t bytes, blob::Reserve reserve, Evictable what) {
-  const MonotonicTime started = system_clock().monotonic();
-  if (started < reclaim_after.at(what.cached)) co_return false;
-  KR_CO_TRY(const file::DiskSpace space, co_await pool.run([this] { return options.space(); }));
-  if (bytes > space.total_bytes) co_return false;
-  blobs.disk.set_evicts(true);
-  // A little more, so that the next upload does not wait as well.
-  const auto fits = [this, reserve, wanted = bytes + share(space.total_bytes, 1)](std::uint64_t) {
-    return store.check_space(wanted, reserve).has_value();
-  };
-  Goal goal{what, WallTime::max(), fits};
-  KR_CO_CHECK(co_await evict(goal, true));
-  // Scans that free nothing take at most a tenth of the time. The number of rows limits the rest too, because a scan
-  // may have spent its time waiting for an election.
-  if (goal.freed == 0)
-    reclaim_after.at(what.cached) = std::min(started + 10 * (system_clock().monotonic() - started), scan_after);
-  co_return goal.freed > 0;
-}
-
-net::Task<void> Evictor::Impl::round() {
-  KR_CO_TRY(const std::uint64_t excess, co_await pool.run([this] { return this->excess(); }));
-  // What has just come back would go in the middle of being pulled.
-  WallTime before = system_clock().wall() - kRecentLooks * options.interval;
-  if (excess == 0) {
-    const std::optional<WallTime> idle = idle_before();
-    if (!idle) co_return Result<>();
-    before = *idle;
-  }
-  const auto is_enough = [excess](std::uint64_t freed) { return excess > 0 && freed >= excess; };
-  Goal goal{{.cached = excess > 0}, before, is_enough};
-  KR_CO_CHECK(co_await evict(goal, is_scan_due()));
-  if (goal.freed < excess)
-    log::warn("blobs.disk_stays_full",
-              "missing_bytes={} what=\"no remaining blob has a copy in a durable backend, so none can be evicted; add "
-              "disk space\"",
-              excess - goal.freed);
-  co_return Result<>();
-}
+  std::size_t unmarked = 0;  // rows of large blobs that look required
+};
 
 Evictor::Evictor(EvictorOptions options, metadata::Client& metadata, Service& blobs, blob::Store& store,
                  net::FilePool& pool, net::Workers& workers, net::Loop& loop)
-    : impl_(std::make_unique<Impl>(std::move(options), metadata, blobs, store, pool, workers, loop)) {
-  Impl* const impl = impl_.get();
-  blobs.disk.set_reclaimer([impl](std::uint64_t bytes, blob::Reserve reserve, Evictable what) {
-    return net::on(impl->scope.executor(), impl->reclaim(bytes, reserve, what));
-  });
-  impl->scope.add({.name = "blobs.evict",
-                   .step = [impl] { return impl->round(); },
-                   .every = impl->options.interval,
-                   .on_failure = {log::Level::kWarn, "blobs.eviction_failed"}});
+    : options_(std::move(options)),
+      metadata_(metadata),
+      blobs_(blobs),
+      store_(store),
+      pool_(pool),
+      has_upstream_(has_upstream(*options_.backends)),
+      scope_(workers, loop.executor()) {
+  ledger_.expect_surveys();
+  scope_.add(
+      {.name = "blobs.evict",
+       .step = [this] { return step(); },
+       .pause = [this] { return ledger_.has_waiters() ? kBusyInterval : std::min(options_.interval, kWatchInterval); },
+       .woken_by = &blobs.disk.demand(),
+       .retry = Backoff{kBusyInterval, kWatchInterval},
+       .on_failure = {log::Level::kWarn, "blobs.eviction_failed"}});
 }
 
-Evictor::~Evictor() = default;
+net::Task<> Evictor::step() {
+  KR_CO_CHECK(co_await serve());
+  const bool is_short = ledger_.has_waiters() || !ledger_.has_free(0);
+  if (is_short) blobs_.disk.set_evicts(true);
+  const bool is_trim_due = system_clock().monotonic() >= next_trim_;
+  if (ledger_.is_survey_due() && (is_short || is_trim_due || !has_surveyed_)) {
+    const auto surveyed = co_await survey();
+    // With space to spare, the last survey will do until the metadata can be read again.
+    if (is_short) KR_CO_CHECK(surveyed);
+    KR_CO_CHECK(co_await serve());
+  }
+  if (!is_trim_due) co_return Result<>();
+  KR_CO_CHECK(co_await trim());
+  next_trim_ = system_clock().monotonic() + options_.interval;
+  co_return Result<>();
+}
+
+net::Task<> Evictor::serve() {
+  for (;;) {
+    KR_CO_CHECK(co_await blobs_.disk.stop_seeding(ledger_.plan().in_the_way));
+    blob::Ledger::Plan plan = ledger_.plan();
+    if (plan.victims.empty() && !plan.needs_survey) co_return Result<>();
+    blobs_.disk.set_evicts(true);
+    plan.victims.resize(std::min(plan.victims.size(), kVictimsMax));
+    if (!plan.victims.empty()) KR_CO_CHECK(co_await evict_all(std::move(plan.victims)));
+    if (ledger_.plan().needs_survey) KR_CO_CHECK(co_await survey());
+  }
+}
+
+net::Task<bool> Evictor::may_go(Digest digest, const std::set<Digest>& pinned) {
+  if (pinned.contains(digest)) co_return false;
+  KR_CO_TRY(const auto found, co_await metadata_.blobs.get(digest, false, metadata::Read::kLocal));
+  if (!may_leave(digest, found, store_.id(), kAnyBlob)) co_return false;
+  co_return co_await can_get_back(*options_.backends, metadata_, digest, *found.row, metadata::Read::kLinearizable);
+}
+
+net::Task<> Evictor::evict_all(std::vector<blob::Cached> victims) {
+  KR_CO_TRY(const auto pinned, co_await options_.pinned());
+  bool is_confirmed = true;
+  for (const blob::Cached& victim : victims) {
+    KR_CO_TRY(const bool is_free_to_go, co_await may_go(victim.digest, pinned));
+    if (!is_free_to_go) ledger_.keep(victim.digest);
+    is_confirmed = is_confirmed && is_free_to_go;
+  }
+  // A backend can still prevent an eviction, so its blobs go first.
+  std::ranges::stable_partition(victims, &blob::Cached::is_durable);
+  std::uint64_t freed = 0;
+  for (const blob::Cached& victim : victims) {
+    if (!is_confirmed || !ledger_.is_evictable(victim.digest) || ledger_.plan().victims.empty()) break;
+    KR_CO_TRY(const std::uint64_t bytes, co_await evict(victim, kAnyBlob));
+    is_confirmed = bytes == victim.bytes;
+    freed += bytes;
+  }
+  if (freed > 0) log::info("blobs.evicted", "bytes={}", freed);
+  co_return Result<>();
+}
+
+net::Task<std::uint64_t> Evictor::evict(blob::Cached blob, Evictable what) {
+  const auto evicted = co_await blobs_.cache.evict(blob.digest, what);
+  if (evicted || evicted.error().code == Code::kCancelled) co_return evicted;
+  const Error& error = evicted.error();
+  if (error.code != Code::kConflict && error.code != Code::kNotFound) {
+    log::info("blobs.not_evicted", "digest={} error=\"{}\"", blob.digest.str(), error.detail);
+    // Upstream blobs need no backend's response, so they go in the meantime.
+    if (blob.is_durable && error.retryable() && error.refused != Refused::kObject) ledger_.keep_durable();
+    // It counts as read, so that the next survey does not put it in front of the others again.
+    std::ignore = co_await pool_.run([&]() -> Result<> {
+      KR_TRY(const auto opened, store_.open_blob(blob.digest));
+      store_.note_read(opened);
+      return {};
+    });
+  }
+  ledger_.keep(blob.digest);
+  co_return std::uint64_t{0};
+}
+
+std::uint64_t Evictor::excess() const {
+  const blob::Ledger::Usage usage = ledger_.usage();
+  const std::uint64_t used = usage.total - std::min(usage.free, usage.total);
+  const std::uint32_t down_to = std::min(options_.down_to, options_.above);
+  if (options_.above > 0 && used > share(usage.total, options_.above)) {
+    blobs_.disk.set_evicts(true);
+    return used - share(usage.total, down_to);
+  }
+  // Not at once: repair would bring back what has just gone.
+  const bool is_low = options_.above == 0 || used <= share(usage.total, down_to - std::min(down_to, kQuietPercent));
+  if (is_low && ledger_.has_free(share(usage.total, kQuietPercent))) blobs_.disk.set_evicts(false);
+  return 0;
+}
+
+std::optional<WallTime> Evictor::idle_before() const {
+  const Duration age = system_clock().monotonic() - began_;
+  if (options_.idle <= Duration::zero() || age < options_.idle) return std::nullopt;
+  return began_wall_ + std::chrono::duration_cast<WallTime::duration>(age - options_.idle);
+}
+
+net::Task<> Evictor::trim() {
+  const std::uint64_t wanted = excess();
+  // What has just come back would go in the middle of being pulled.
+  const WallTime recently = system_clock().wall() - kRecentLooks * options_.interval;
+  const std::optional<WallTime> before = wanted > 0 ? std::optional(recently) : idle_before();
+  if (!before) co_return Result<>();
+  std::vector<blob::Cached> unread = ledger_.unread_since(*before);
+  if (wanted == 0) std::erase_if(unread, std::not_fn(&blob::Cached::is_durable));
+  std::set<Digest> pinned;
+  if (!unread.empty()) {
+    KR_CO_TRY(pinned, co_await options_.pinned());
+  }
+  const Evictable what{.cached = wanted > 0};
+  std::uint64_t freed = 0;
+  for (const blob::Cached& blob : unread) {
+    if (wanted > 0 && freed >= wanted) break;
+    if (ledger_.has_waiters()) KR_CO_CHECK(co_await serve());
+    const auto read_at = co_await pool_.run([&] { return store_.read_at(blob.digest); });
+    if (!read_at || *read_at >= *before || pinned.contains(blob.digest)) continue;
+    KR_CO_CHECK(co_await blobs_.disk.stop_seeding(std::vector{blob.digest}));
+    if (!ledger_.is_evictable(blob.digest)) continue;
+    KR_CO_TRY(const std::uint64_t bytes, co_await evict(blob, what));
+    freed += bytes;
+  }
+  if (freed > 0) log::info("blobs.evicted", "bytes={}", freed);
+  if (const blob::Ledger::Usage left = ledger_.usage(); freed + left.evictable + left.open < wanted)
+    log::warn("blobs.disk_stays_full",
+              "missing_bytes={} what=\"the remaining blobs are pinned or have no copy in a durable backend, so none "
+              "can be evicted; add disk space\"",
+              wanted - freed);
+  co_return Result<>();
+}
+
+net::Task<bool> Evictor::is_refetchable(Scan& scan, Digest digest, const metadata::BlobRow& row) {
+  const bool was_fetched = scan.found.unrecorded.erase(digest) > 0;
+  if (row.size <= kSmallBlobBytes) co_return row.is_cached() && has_upstream_;
+  if (metadata::worth_of(row) != metadata::Worth::kRequired) co_return has_upstream_ || row.has_durable_backend();
+  if (!has_upstream_) co_return false;
+  // A cached blob lacks its marker just after its fetch, and once a pushed image has referenced it. Only its users
+  // tell it from a pushed one, so each survey asks for those of some more blobs.
+  const std::size_t index = scan.unmarked++;
+  if (!was_fetched && (index < first_doubted_ || index >= first_doubted_ + kDoubtedMax)) co_return false;
+  co_return co_await can_get_back(*options_.backends, metadata_, digest, row, metadata::Read::kLocal);
+}
+
+net::Task<> Evictor::scan_shard(Scan& scan, metadata::ShardId shard) {
+  for (metadata::Pages pages(metadata_, shard, metadata::state::ListBlobs(), metadata::Read::kLocal);
+       pages.has_next();) {
+    KR_CO_TRY(const auto page, co_await pages.next());
+    scan.rows += page.blobs.size();
+    std::vector<blob::Cached> cached;
+    for (const auto& [digest, row] : page.blobs) {
+      if (row.holder(store_.id()) == nullptr) continue;
+      KR_CO_TRY(const bool is_cached, co_await is_refetchable(scan, digest, row));
+      if (!is_cached) {
+        scan.found.required_bytes += row.size;
+      } else if (scan.pinned.contains(digest)) {
+        scan.found.pinned_bytes += row.size;
+      } else {
+        cached.push_back({row.size <= kSmallBlobBytes, {}, digest, row.size, row.has_durable_backend()});
+      }
+    }
+    const auto list = [&] {
+      for (blob::Cached& blob : cached) {
+        const auto read_at = store_.read_at(blob.digest);
+        if (!read_at) continue;
+        blob.read_at = *read_at;
+        scan.found.add(blob);
+      }
+      return Result<>();
+    };
+    if (!cached.empty()) KR_CO_CHECK(co_await pool_.run(list));
+  }
+  co_return Result<>();
+}
+
+net::Task<> Evictor::survey() {
+  Scan scan{.found = ledger_.begin_survey(), .pinned = {}};
+  KR_CO_TRY(scan.pinned, co_await options_.pinned());
+  for (std::uint32_t i = 0; i < metadata_.shards().count(); ++i) {
+    const auto scanned = co_await scan_shard(scan, metadata_.shards().at(i));
+    if (!scanned && scanned.error().code == Code::kCancelled) co_return scanned;
+    if (!scanned) scan.found.is_partial = true;
+  }
+  first_doubted_ = first_doubted_ + kDoubtedMax < scan.unmarked ? first_doubted_ + kDoubtedMax : 0;
+  has_surveyed_ = !scan.found.is_partial;
+  const auto rows = static_cast<std::int64_t>(scan.rows + scan.pinned.size());
+  scan.found.current_until = system_clock().monotonic() + kRestPerRow * rows;
+  ledger_.end_survey(std::move(scan.found));
+  co_return Result<>();
+}
 
 }  // namespace kraken::blobs

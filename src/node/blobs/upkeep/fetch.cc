@@ -72,13 +72,13 @@ net::Task<std::shared_ptr<blob::Upload>> Replicas::download(Digest digest, metad
   bool answered = true;  // every one of them
   for (const std::string& label : candidates(digest, row)) {
     const std::uint64_t bytes = row.size;
-    const std::string name = new_name();
-    KR_CO_TRY(auto made, co_await file_pool_.run([this, name, bytes] { return store_.create_upload(name, bytes); }));
-    std::shared_ptr<blob::Upload> upload = shared(std::move(made));
+    std::shared_ptr<blob::Upload> upload;
     auto opened = co_await peers_.open(label, digest, bytes, {0, bytes});
     Result<std::uint64_t> got = fail(Code::kUnavailable, "");
     if (opened) {
       const std::shared_ptr<content::Source> source = *std::move(opened);
+      // Only now, so that nothing is evicted for a blob that nobody can send.
+      KR_CO_TRY(upload, co_await disk_.create_upload(new_name(), bytes, blob::Reserve::kKept));
       content::Copier copier(*source);
       Ingest to = ingest_into(upload, source);
       to.bytes_max = bytes;  // what is recorded stays readable under a lower limit
@@ -140,7 +140,7 @@ net::Task<void> Replicas::repair(Digest digest) {
 }
 
 net::Task<void> Replicas::stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes,
-                                     http::BodyReader body, Framing framing, blob::Reserve reserve) {
+                                     http::BodyReader body, Framing framing, blob::Reserve reserve, std::uint64_t announced) {
   {
     const std::scoped_lock lock(mutex_);
     if (staged_.size() >= options_.uploads_max) {
@@ -152,15 +152,14 @@ net::Task<void> Replicas::stage_here(std::string transfer, std::optional<Digest>
       staged_.erase(oldest);
     }
   }
-  const std::uint64_t expected = bytes.value_or(0);
-  KR_CO_CHECK(co_await disk_.make_room(expected, reserve));
-  if (!bytes) body = disk_.making_room(std::move(body), reserve);
   auto staged = std::make_shared<Staged>();
   staged->digest = digest;
-  KR_CO_TRY(staged->upload, co_await disk_.create_upload(transfer, expected, reserve));
+  KR_CO_TRY(staged->upload, co_await disk_.create_upload(transfer, bytes.value_or(announced), reserve));
   staged->upload->expect_no_sums();
   if (framing == Framing::kWithMidstates) body = without_midstates(std::move(body), staged->upload->midstates());
+  if (!bytes) body = disk_.reserving(staged->upload, std::move(body));
   KR_CO_CHECK(co_await ingest(ingest_into(staged->upload, nullptr), bytes, std::move(body)));
+  staged->upload->claim().trim();
   if (digest) KR_CO_CHECK(co_await ingest_pool_.run([staged] { return staged->upload->finish(*staged->digest); }));
   staged->touched = system_clock().monotonic();
   const std::scoped_lock lock(mutex_);

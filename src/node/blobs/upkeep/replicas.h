@@ -33,9 +33,10 @@ class Replicas : public Component {
   net::Task<std::vector<metadata::Holder>> who_has(Digest digest, std::vector<metadata::Holder> holders);
   /// This node's file failed a check: it is set aside and fetched again, in the background.
   void damaged(const Digest& digest);
+  /// `announced`: how long a body without `bytes` is expected to be at least.
   net::Task<void> stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes,
                              http::BodyReader body, Framing framing = Framing::kPlain,
-                             blob::Reserve reserve = blob::Reserve::kKept);
+                             blob::Reserve reserve = blob::Reserve::kKept, std::uint64_t announced = 0);
   /// Bytes that this node got by itself. `place_here` checks their digest.
   void stage(std::string transfer, std::shared_ptr<blob::Upload> upload);
   net::Task<StoreId> place_here(std::string transfer, Digest digest);
