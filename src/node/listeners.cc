@@ -141,7 +141,7 @@ void Servers::add_admin_routes(http::Router& router) {
   admin::add_task_routes(router, std::move(tasks));
   admin::add_collection_routes(router, {.metadata = metadata_.client.get(), .catalog = storage_.catalog.get(), .blobs = storage_.blobs.get(), .runner = jobs_.runner.get(), .settings = &metadata_.settings, .is_disabled = config_.gc.disabled});
   admin::add_catalog_routes(router, *storage_.catalog);
-  admin::add_cache_routes(router, *storage_.catalog, *jobs_.cache_expiry);
+  admin::add_cache_routes(router, *storage_.catalog, *storage_.blobs, *jobs_.cache_expiry);
   admin::add_retention_routes(router, *jobs_.runner, *jobs_.retention);
   admin::add_rights_routes(router, {.metadata = metadata_.client.get(), .gate = runtime_.gate.get(), .cluster = &status_});
   admin::add_inspect_routes(router, {*metadata_.store, config_.metadata.path, config_.blobs.path}, *runtime_.pool);

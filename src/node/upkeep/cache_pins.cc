@@ -32,7 +32,7 @@ net::Task<std::optional<Digest>> resolve_image(metadata::Client& metadata, Image
   co_return found.row ? std::optional(found.row->digest) : std::nullopt;
 }
 
-net::Task<> pin_image(catalog::Catalog& catalog, ImageName name) {
+net::Task<> pin_image(catalog::Catalog& catalog, ImageName name, AdmitPin admit) {
   metadata::Client& metadata = catalog.metadata();
   if (name.tag) KR_CO_CHECK(co_await catalog::prepare_tag_change(catalog, name.repository, *name.tag));
   KR_CO_TRY(const auto digest, co_await resolve_image(metadata, name));
@@ -47,6 +47,7 @@ net::Task<> pin_image(catalog::Catalog& catalog, ImageName name) {
     co_return fail(Code::kTooLarge, "the limit of {} pins is reached; unpin some, or push the image", kPinsMax);
   // So that every node knows the layers once it hears of the pin. During an outage, PinKeeper catches up.
   std::ignore = co_await catalog::parts_of(catalog, name.repository, *digest);
+  if (admit && !pins.contains(name.str())) KR_CO_CHECK(co_await admit(name.repository, *digest));
   KR_CO_CHECK(co_await metadata.settings().put(kPins.of(name.str()), ""));
   co_return Result<>();
 }
@@ -79,14 +80,22 @@ net::Task<std::set<Digest>> blobs_of_pin(metadata::Client& metadata, Repository 
   co_return blobs;
 }
 
-net::Task<std::set<Digest>> pinned_blobs(metadata::Client& metadata) {
-  std::set<Digest> blobs;
+net::Task<std::vector<PinnedImage>> pinned_images(metadata::Client& metadata) {
+  std::vector<PinnedImage> images;
   KR_CO_TRY(const auto pins, co_await list_pins(metadata));
   for (const std::string& pin : pins) {
     KR_CO_TRY(const auto name, ImageName::parse(pin));
     KR_CO_TRY(const auto digest, co_await resolve_image(metadata, name));
-    if (!digest) continue;
-    KR_CO_TRY(auto own, co_await blobs_of_pin(metadata, name.repository, *digest));
+    if (digest) images.push_back({name.repository, *digest});
+  }
+  co_return images;
+}
+
+net::Task<std::set<Digest>> pinned_blobs(metadata::Client& metadata) {
+  std::set<Digest> blobs;
+  KR_CO_TRY(const auto images, co_await pinned_images(metadata));
+  for (const PinnedImage& image : images) {
+    KR_CO_TRY(auto own, co_await blobs_of_pin(metadata, image.repository, image.root));
     blobs.merge(own);
   }
   co_return blobs;

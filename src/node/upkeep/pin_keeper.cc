@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "src/base/log.h"
+#include "src/node/upkeep/pin_budget.h"
 
 namespace kraken::tasks {
 namespace {
@@ -13,9 +14,11 @@ constexpr Duration kImportInterval = std::chrono::hours(6);  // for new signatur
 
 }  // namespace
 
-PinKeeper::PinKeeper(catalog::Catalog& catalog, metadata::SettingsFollower& settings, std::function<void()> on_more,
-                     jobs::Leadership& leadership, net::Workers& workers, net::Loop& loop)
+PinKeeper::PinKeeper(catalog::Catalog& catalog, blobs::Service& service, metadata::SettingsFollower& settings,
+                     std::function<void()> on_more, jobs::Leadership& leadership, net::Workers& workers,
+                     net::Loop& loop)
     : catalog_(catalog),
+      service_(service),
       settings_(settings),
       on_more_(std::move(on_more)),
       leadership_(leadership),
@@ -82,6 +85,7 @@ net::Task<> PinKeeper::complete(std::string pin) {
     const WallTime now = system_clock().wall();
     if (result) imported_.add(key, true, now + kImportInterval, now);
   }
+  KR_CO_CHECK(co_await check_pin_fetch(catalog_, service_, name.repository, *root));
   KR_CO_CHECK(co_await fetch_pinned(catalog_, name.repository, *root));
   co_return result;
 }

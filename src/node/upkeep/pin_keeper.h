@@ -11,6 +11,7 @@
 #include "src/base/problems.h"
 #include "src/base/ttl_cache.h"
 #include "src/net/loop.h"
+#include "src/node/blobs/service.h"
 #include "src/node/catalog/catalog.h"
 #include "src/node/metadata/settings_follower.h"
 #include "src/node/upkeep/cache_pins.h"
@@ -21,8 +22,8 @@ namespace kraken::tasks {
 class PinKeeper {
  public:
   /// `on_more` is called when further blobs have become pinned.
-  PinKeeper(catalog::Catalog& catalog, metadata::SettingsFollower& settings, std::function<void()> on_more,
-            jobs::Leadership& leadership, net::Workers& workers, net::Loop& loop);
+  PinKeeper(catalog::Catalog& catalog, blobs::Service& service, metadata::SettingsFollower& settings,
+            std::function<void()> on_more, jobs::Leadership& leadership, net::Workers& workers, net::Loop& loop);
 
   bool is_pinned(const Digest& digest) const;
 
@@ -33,6 +34,7 @@ class PinKeeper {
   net::Task<> complete(std::string pin);
 
   catalog::Catalog& catalog_;
+  blobs::Service& service_;
   metadata::Client& metadata_ = catalog_.metadata();
   metadata::SettingsFollower& settings_;
   const std::function<void()> on_more_;

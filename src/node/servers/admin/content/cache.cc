@@ -3,12 +3,14 @@
 #include "src/api/admin.h"
 #include "src/api/binder.h"
 #include "src/base/human.h"
+#include "src/node/upkeep/pin_budget.h"
 
 namespace kraken::admin {
 namespace {
 
 struct CacheRoutes {
   catalog::Catalog& catalog;
+  blobs::Service& service;
   const tasks::CacheExpiry& expiry;
 
   net::Task<api::CacheStatus> show() const {
@@ -24,7 +26,8 @@ struct CacheRoutes {
 
   net::Task<api::Pinned> pin(api::ByName request) const {
     KR_CO_TRY(const auto image, tasks::ImageName::parse(request.name));
-    KR_CO_CHECK(co_await tasks::pin_image(catalog, image));
+    const tasks::AdmitPin admit = std::bind_front(tasks::check_new_pin, std::ref(catalog), std::ref(service));
+    KR_CO_CHECK(co_await tasks::pin_image(catalog, image, admit));
     co_return api::Pinned{image.str()};
   }
 
@@ -37,8 +40,9 @@ struct CacheRoutes {
 
 }  // namespace
 
-void add_cache_routes(http::Router& router, catalog::Catalog& catalog, const tasks::CacheExpiry& expiry) {
-  const api::Binder serve(router, CacheRoutes{catalog, expiry});
+void add_cache_routes(http::Router& router, catalog::Catalog& catalog, blobs::Service& blobs,
+                      const tasks::CacheExpiry& expiry) {
+  const api::Binder serve(router, CacheRoutes{catalog, blobs, expiry});
   serve(api::kCache.status, &CacheRoutes::show);
   serve(api::kCache.drop, &CacheRoutes::drop);
   serve(api::kCache.pin, &CacheRoutes::pin);
