@@ -150,7 +150,8 @@ bool BackgroundJobs::task_failed(kv::ShardId shard, const metadata::state::TaskR
 
 void BackgroundJobs::make_repair() {
   pins = std::make_unique<tasks::PinKeeper>(
-      *storage_.catalog, metadata_.settings, [this] { repair->request(); }, led_shards, workers_, *runtime_.jobs_loop);
+      *storage_.catalog, *storage_.blobs, metadata_.settings, [this] { repair->request(); }, led_shards, workers_,
+      *runtime_.jobs_loop);
   tasks::RepairOptions options;
   options.is_pinned = std::bind_front(&tasks::PinKeeper::is_pinned, pins.get());
   options.copies_max = config_.repair.copies_max;
@@ -180,7 +181,7 @@ void BackgroundJobs::make_repair() {
                             .down_to = eviction.down_to,
                             .idle = eviction.idle,
                             .interval = eviction.interval,
-                            .space = [path = config_.blobs.path] { return file::disk_space(path); },
+                            .backends = external_.backends.get(),
                             .pinned = [this] { return tasks::pinned_blobs(*metadata_.client); }},
       *metadata_.client, *storage_.blobs, *storage_.files, *runtime_.pool, workers_, runtime_.loops->next());
 }

@@ -26,7 +26,8 @@ api::BlobHead head_of(const Body& body) {
   const bool has_midstates = body.midstates != nullptr;
   return {.is_fetched = body.is_fetched,
           .has_midstates = has_midstates,
-          .bytes = has_midstates ? body.bytes : std::nullopt};
+          .bytes = has_midstates ? body.bytes : std::nullopt,
+          .announced_bytes = body.announced};
 }
 
 peers::Nodes::Body to_send(Body body) {

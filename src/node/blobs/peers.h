@@ -31,6 +31,8 @@ struct Body {
   /// Sent with the bytes, unless null.
   std::shared_ptr<const Midstates> midstates{};
   bool is_fetched = false;  // from a backend, so it may use a part of the reserve
+  /// With `grown`: the length that the receiver should reserve at once.
+  std::optional<std::uint64_t> announced{};
 };
 
 struct Held {
