@@ -134,7 +134,8 @@ net::Task<state::Outcome> propose_deletion(Catalog& catalog, Delete command, std
   if constexpr (kIsTag) {
     return client.propose(state::DeleteTagTold{std::move(command), std::move(told)});
   } else {
-    return client.propose(state::DeleteManifestTold{std::move(command), std::move(told)});
+    const bool tells_released = command.releases && client.is_upgrade_finished();
+    return client.propose(state::DeleteManifestTold{std::move(command), std::move(told), tells_released});
   }
 }
 

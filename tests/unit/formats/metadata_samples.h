@@ -96,7 +96,7 @@ KR_SAMPLE(TakeTag, s.repository, s.tag, s.manifest, s.version, s.here, s.tombsto
 KR_SAMPLE(ToldDelete, s.here, s.remotes);
 KR_SAMPLE(DeleteTagTold, s.repository, s.tag, s.expect, s.tombstone, s.told, Later{s.remember}, Later{s.change});
 KR_SAMPLE(DeleteManifestTold, s.repository, s.manifest, s.only_untagged, s.tombstone, s.told, Later{s.only},
-          Later{s.provenance}, Later{s.change}, Later{s.releases});
+          Later{s.provenance}, Later{s.change}, Later{s.releases}, Later{s.tells_released});
 KR_SAMPLE(ForgetVersion, s.repository, s.tag, s.revision);
 KR_SAMPLE(PulledTag, s.repository, s.tag);
 KR_SAMPLE(ExpireHistory, s.from, s.keep);

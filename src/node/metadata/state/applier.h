@@ -249,6 +249,7 @@ class Applier {
   bool tasks_due_ = false;
   bool settings_changed_ = false;
   const ToldDelete* told_ = nullptr;  // of the delete that is being applied
+  std::vector<Digest> released_;      // by that delete, each index before what it lists
 };
 
 }  // namespace kraken::metadata::state

@@ -65,8 +65,10 @@ void Applier::release_listed(const DeleteManifest& command, const ManifestRow& i
       out_ = outcome;
       part.manifest = manifest;
       if (!has_manifest(command.repository, manifest)) return true;
+      const auto earlier = std::ssize(released_);
       on(part);
       if (!out_.done()) return false;
+      released_.insert(released_.begin() + earlier, manifest);
       put(kReleased, {command.repository, manifest}, GoneRow{at_.now});
       return true;
     });

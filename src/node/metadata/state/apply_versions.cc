@@ -94,8 +94,12 @@ void Applier::on(const DeleteManifestTold& command) {
   told_ = &command.told;
   on(static_cast<const DeleteManifest&>(command));
   told_ = nullptr;
-  if (out_.done())
-    add_manifest_tasks(command.repository, command.manifest, {.replicate_to = command.told.remotes}, true);
+  if (!out_.done()) return;
+  // A remote keeps what an index lists, and a task waits only for earlier ones. So the index comes first.
+  const TagTasks tasks{.replicate_to = command.told.remotes};
+  add_manifest_tasks(command.repository, command.manifest, tasks, true);
+  if (!command.tells_released) return;
+  for (const Digest& manifest : released_) add_manifest_tasks(command.repository, manifest, tasks, true);
 }
 
 void Applier::on(const ForgetVersion& command) {

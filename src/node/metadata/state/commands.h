@@ -547,10 +547,12 @@ struct DeleteTagTold : DeleteTag {
 struct DeleteManifestTold : DeleteManifest {
   static constexpr Wire kWire{.type = 43, .name = "delete_manifest_told"};
   ToldDelete told;
+  bool tells_released = false;  // they also hear of each manifest that `releases` deletes
   auto fields(this auto& s) { return std::tie(s.repository, s.manifest, s.only_untagged, s.tombstone, s.told); }
   auto extensions(this auto& s) {
     return std::tuple(Extension{.field = s.only}, Extension{.field = s.provenance},
-                      Extension{.field = s.change}, Extension{.field = s.releases});
+                      Extension{.field = s.change}, Extension{.field = s.releases},
+                      Extension{.field = s.tells_released, .is_new = true});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const DeleteManifestTold&, const DeleteManifestTold&) = default;

@@ -1,5 +1,6 @@
 #include "src/node/teams/quotas.h"
 
+#include "src/base/rng.h"
 #include "src/net/loop.h"
 #include "src/net/manual_clock.h"
 #include "src/node/catalog/undelete.h"
@@ -152,6 +153,70 @@ TEST_F(QuotasTest, DeletingAnIndexReleasesWhatNothingElseNeeds) {
   EXPECT_EQ(run(catalog_->delete_manifest(repository(), Digest::of(image("own")))).error().code, Code::kNotFound);
   ASSERT_TRUE(run(catalog::undelete(*catalog_, repository(), tag())));
   EXPECT_TRUE(has(Digest::of(image("own"))) && has(Digest::of(image("second"))));
+}
+
+/// Random pushes and deletes under a quota, in a cluster with a remote that takes deletes.
+class ReplicatedQuota : public QuotasTest {
+ protected:
+  ReplicatedQuota() {
+    limit(1'000'000);
+    catalog::Policy policy{.quotas = &quotas_};
+    policy.remotes = [](const catalog::Change& change) {
+      return std::vector<std::string>(change.is_delete ? 1 : 0, "there");
+    };
+    const auto reader = [this](Repository in, Digest digest) { return read(std::move(in), digest); };
+    catalog_ = std::make_unique<catalog::Catalog>(client_, catalog::Bodies{.read = reader}, std::move(policy));
+  }
+
+  /// Indexes share platforms, and some are listed by another index.
+  void push_random(Rng& rng) {
+    const std::uint64_t first = rng.below(6);
+    const std::vector<std::string> seeds{std::to_string(first), std::to_string(first + 1 + rng.below(2))};
+    const Digest inner = push_index(seeds, tag());
+    for (const std::string& seed : seeds) {
+      lists_[Digest::of(image(seed))] = {};
+      lists_[inner].insert(Digest::of(image(seed)));
+    }
+    if (rng.chance(0.5)) return;
+    const std::string outer = index({inner}, media_type::kOciIndex);
+    EXPECT_TRUE(push(outer));
+    lists_[Digest::of(outer)] = {inner};
+  }
+
+  /// Ends the remote's tasks, and returns the manifests that they name, in their order.
+  std::vector<Digest> take_tasks() {
+    const metadata::ShardId shard = client_.shards().of(repository());
+    const state::ListTasks query{.runnable = false, .kind = state::TaskKind::kReplicateTag, .after = {}};
+    const state::TasksAnswer page = run(client_.tasks.list(shard, query)).value();
+    std::vector<Digest> told;
+    for (const state::Task& task : page.tasks) {
+      if (task.row.tag.str().empty()) told.push_back(task.row.manifest);
+      EXPECT_TRUE(run(client_.tasks.finish(shard, task.key, task.row.revision)));
+    }
+    return told;
+  }
+
+  std::map<Digest, std::set<Digest>> lists_;  // the remote's manifests, with what each lists
+};
+
+TEST_F(ReplicatedQuota, TheRemoteHearsOfEveryDeleteAfterThatOfItsIndexes) {
+  Rng rng(1);
+  int released = 0;
+  for (int step = 0; step < 300; ++step) {
+    if (lists_.empty() || rng.chance(0.2)) push_random(rng);
+    const Digest victim = std::next(lists_.begin(), static_cast<std::ptrdiff_t>(rng.below(lists_.size())))->first;
+    const auto deleted = run(catalog_->delete_manifest(repository(), victim));
+    ASSERT_TRUE(deleted || deleted.error().code == Code::kConflict) << step;
+    for (const Digest& told : take_tasks()) {
+      for (const auto& [manifest, listed] : lists_) ASSERT_FALSE(listed.contains(told)) << step;
+      ASSERT_FALSE(has(told)) << step;
+      lists_.erase(told);
+      released += told == victim ? 0 : 1;
+    }
+    for (const auto& [manifest, listed] : lists_)
+      ASSERT_TRUE(has(manifest)) << "only the remote has it, at step " << step;
+  }
+  EXPECT_GT(released, 0);
 }
 
 TEST_F(QuotasTest, WithoutAQuotaPlatformsOutliveTheirIndex) {
