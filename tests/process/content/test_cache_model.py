@@ -92,6 +92,24 @@ class Run:
         self.pinned.add(tag)
         self.check_pins()
 
+    def pin_what_a_neighbour_has(self):
+        """As with a shared base image, the nodes have the layers already, but for another repository."""
+        self.publish()
+        tag = f"v{self.serial}"
+        neighbour = Client(self.random.choice(self.centre.nodes), f"{self.name}-neighbour")
+        expect(neighbour.can_pull(self.images[tag]), True, "rule 1: the same image in another repository")
+        self.centre.command("cache", "pin", f"{self.name}:{tag}")
+        self.pinned.add(tag)
+
+        def pull_without_upstream():  # or else the pull itself would complete the image
+            self.upstream.refusals[f"/{self.name.rpartition('/')[2]}/blobs/"] = 404
+            is_whole = self.node().can_pull(self.images[tag])
+            self.upstream.refusals.clear()
+            expect(is_whole, True, "rule 12: a pinned image whose layers another repository brought")
+
+        self.check_pins()
+        eventually(pull_without_upstream)
+
     def check_pins(self):
         for tag in self.pinned:
             layers = layers_of((self.images | self.withdrawn)[tag])
@@ -149,7 +167,14 @@ class Run:
     def execute(self):
         self.upstream.tags, self.upstream.referrers = {}, {}
         weights = {self.publish: 3, self.pull: 6, self.sign: 2, self.list_tags: 1, self.pin: 1, self.withdraw: 1, self.outage: 0.7, self.expire: 0.2}
-        for operation in [self.publish, self.publish, self.pull, *self.random.choices(list(weights), list(weights.values()), k=STEPS), self.expire]:
+        for operation in [
+            self.publish,
+            self.publish,
+            self.pull,
+            self.pin_what_a_neighbour_has,
+            *self.random.choices(list(weights), list(weights.values()), k=STEPS),
+            self.expire,
+        ]:
             print(operation.__name__)
             operation()
         for tag in self.pinned:

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "src/base/rng.h"
 #include "src/node/access/agent_names.h"
 #include "src/node/catalog/catalog.h"
 #include "src/node/catalog/manifest_push.h"
@@ -13,6 +14,7 @@
 #include "src/node/upkeep/cache_expiry.h"
 #include "src/node/upkeep/leftovers.h"
 #include "src/node/upkeep/usage.h"
+#include "storage/backend/backends.h"
 #include "tests/unit/src/node/metadata/fake_port.h"
 
 namespace kraken::tasks {
@@ -241,6 +243,37 @@ TEST_F(Growth, APullOrAPinKeepsACachedImage) {
   pass(2);
   EXPECT_TRUE(exists(pushed) && exists(pinned) && exists(pulled) && !exists(unused));
   EXPECT_FALSE(must(client_.tags.get(unused.repository, TagName::parse("v1").value())).tombstone);
+}
+
+/// Stands for a fetch of a blob that the nodes have: the upstream confirms it, and the repository gets it.
+net::Task<> claim_blob(metadata::Client& client, Repository repository, Digest digest) {
+  KR_CO_CHECK(co_await client.blobs.mount(std::move(repository), digest));
+  co_return Result<>();
+}
+
+TEST_F(Growth, APinnedRepositoryReadsItsImageWhoeverBroughtTheLayers) {
+  net::Workers workers;
+  const backend::Backends backends;
+  const auto fetch = [this](Repository repository, Digest digest) {
+    return claim_blob(client_, std::move(repository), digest);
+  };
+  catalog::Catalog mirror(client_, {}, {}, catalog::BackendAccess{backends, fetch, workers, loop_.executor()});
+  Rng rng(1);
+  const auto some_name = [&rng] { return fmt::format("hub/r{}", rng.below(5)); };
+  std::vector<catalog::ManifestPush> pinned;
+  for (int step = 0; step < 40; ++step) {
+    catalog::ManifestPush push = upload_image(some_name(), fmt::format("v{}", step));
+    push.references.push_back(upload(Repository::parse(some_name()).value(), fmt::format("shared {}", rng.below(10))));
+    push.provenance = metadata::Provenance{metadata::Origin::kCached};
+    must(catalog::import_manifest(catalog_, push));
+    must(pin_image(catalog_, {push.repository, std::nullopt, push.manifest}));
+    must(fetch_pinned(mirror, push.repository, push.manifest));
+    pinned.push_back(std::move(push));
+    pass(static_cast<int>(rng.below(10)));
+    for (const catalog::ManifestPush& image : pinned)
+      for (const Digest& layer : image.references)
+        ASSERT_TRUE(must(client_.blobs.get_in(image.repository, layer)).readable()) << step;
+  }
 }
 
 TEST_F(Growth, APushThatSawABlobBeforeItsMembershipExpiredSucceeds) {
