@@ -97,8 +97,15 @@ std::string Node::not_ready() const {
 
 DiskStatus Node::disk() const {
   DiskStatus disk;
-  impl_->runtime.on_loop([&] { disk = {.full = impl_->engine.health().space().full, .others_lead = impl_->engine.health().others_would_lead()}; });
+  const NodeHealth& health = impl_->engine.health();
+  impl_->runtime.on_loop([&] {
+    disk = {.full = health.space().full, .critical = health.space().critical, .others_lead = health.others_would_lead(), .aside_for = health.aside_for()};
+  });
   return disk;
+}
+
+void Node::step_aside(bool is_sick) {
+  impl_->runtime.on_loop([&] { impl_->engine.health().step_aside(is_sick); });
 }
 
 void Node::on_leadership(std::function<void(ShardId, bool)> callback) {

@@ -132,6 +132,7 @@ struct PeerStatus {
   Duration heard{};        // since its last frame; Duration::max() if never
   std::string refused;     // why it, or we, refused the other; empty if not
   std::string way{};       // not up, but reached by way of this node
+  Duration aside_for{};    // it has stood aside for so long, as it does while a disk is full, slow or failing; else zero
 };
 
 /// Data shard of 16 bits that begin a digest or the SHA-256 of a repository's name: their top log2(shards) bits, plus one,
@@ -167,7 +168,9 @@ struct MembershipStatus {
 /// The disk under the store.
 struct DiskStatus {
   bool full = false;         // less than Limits::disk_reserve_bytes is free: this node takes no proposals
+  bool critical = false;     // so little is free that its followers append nothing
   bool others_lead = false;  // a node is up that takes the leaderships which this one gives away
+  Duration aside_for{};      // as PeerStatus::aside_for
 };
 
 class Node {
@@ -204,6 +207,8 @@ class Node {
   std::string not_ready() const;
   bool ready() const { return not_ready().empty(); }
   DiskStatus disk() const;
+  /// Tells the other nodes that this one is sick for a reason outside the groups, or well again. It gets no leadership meanwhile.
+  void step_aside(bool is_sick);
 
   /// Called on the group loop with (shard, true) when this node begins to serve as leader, (shard, false) when it stops.
   /// Must not block. Before open() returns none is called; set it right after.

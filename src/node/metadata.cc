@@ -15,6 +15,15 @@
 #include "storage/kv/rocksdb/open.h"
 
 namespace kraken::node {
+namespace {
+
+/// A node that cannot replicate still serves, so revocations and blocks have to reach it in another way.
+net::Task<> follow_without_replica(const group::Node& groups, metadata::SettingsFollower& settings) {
+  if (groups.disk().critical) settings.read_from_quorum();
+  co_return Result<>();
+}
+
+}  // namespace
 
 Result<> check_owner(const config::NodeConfig& config, const std::string& label, const kv::View& store) {
   KR_TRY(const auto loaded, group::load_identity(store));
@@ -168,6 +177,9 @@ void Metadata::start(const admin::StatusDeps& cluster) {
   teams->add_workers(*runtime_.watching);
   runtime_.watching->add(settings.follow(client->settings(), metadata::kDeletionPaused.prefix,
                                          std::bind_front(&Metadata::note_pause, this)));
+  runtime_.watching->add({.name = "settings.from_quorum",
+                          .step = [this] { return follow_without_replica(*groups, settings); },
+                          .every = std::chrono::seconds(2)});
   runtime_.watching->spawn("node.admittance", admit(cluster));
 }
 

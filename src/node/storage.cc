@@ -6,6 +6,7 @@
 #include "src/base/file.h"
 #include "src/base/log.h"
 #include "src/core/repository_pattern.h"
+#include "src/node/blob_disk_watch.h"
 #include "src/node/blobs/reading/reader.h"
 #include "src/node/upkeep/protection.h"
 #include "src/registry/oci/answers.h"
@@ -58,10 +59,11 @@ Result<void> Storage::open() {
   options.backends = external_.backends.get();
   options.meter = std::bind_front(&teams::Quotas::meter, &metadata_.teams->quotas);
   options.upload_ttl = config_.blobs.upload_ttl;
-  options.responds = [this](const std::string& label) { return metadata_.liveness->answers(label); };
+  options.responds = [this](const std::string& label) { return metadata_.liveness->serves(label); };
   blobs = std::make_unique<blobs::Service>(std::move(options), membership_.ring(), *files, *metadata_.client, *peers,
                                            *runtime_.loops);
   blobs->add_workers(*runtime_.watching);
+  runtime_.watching->add(watch_blob_disk(*files, *runtime_.pool, *metadata_.groups));
   registry_blobs = std::make_unique<proxy::ClusterBlobs>(*blobs, *metadata_.client, *runtime_.client, runtime_.label,
                                                          metadata_.ways(config_.proxy.port));
   return open_catalog();
@@ -123,7 +125,7 @@ std::vector<std::string> Storage::nodes_before(const Digest& key) const {
   std::vector<std::string> nodes;
   for (const std::string& label : membership_.ring().get()->order(key.shard_id())) {
     if (label == runtime_.label) break;
-    if (metadata_.liveness->answers(label)) nodes.push_back(label);
+    if (metadata_.liveness->serves(label)) nodes.push_back(label);
   }
   return nodes;
 }

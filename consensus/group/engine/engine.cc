@@ -51,6 +51,7 @@ void Engine::turn() {
   context_.begin_turn();
   if (context_.stopped()) return context_.answers.deliver();
   health_.check_log_writer();
+  client_.set_behind(health_.falls_behind());
   replicas_.step_timers();
   if (context_.now() >= next_tick_) tick();
   client_.wake_due(context_.now());

@@ -85,11 +85,13 @@ std::vector<PeerStatus> StatusReporter::peers() const {
   std::vector<PeerStatus> all;
   for (const std::size_t peer : peers_.others()) {
     const MonotonicTime heard = context_.network.heard(peer);
-    all.push_back({.label = peers_[peer].label,
-                   .up = peers_.connected(peer),
-                   .heard = heard == MonotonicTime::min() ? Duration::max() : context_.clock.monotonic() - heard,
-                   .refused = context_.network.refused(peer),
-                   .way = connectivity_.way(peers_[peer].label)});
+    all.push_back(
+        {.label = peers_[peer].label,
+         .up = peers_.connected(peer),
+         .heard = heard == MonotonicTime::min() ? Duration::max() : context_.clock.monotonic() - heard,
+         .refused = context_.network.refused(peer),
+         .way = connectivity_.way(peers_[peer].label),
+         .aside_for = peers_[peer].aside ? context_.clock.monotonic() - peers_[peer].aside_since : Duration::zero()});
   }
   return all;
 }

@@ -25,6 +25,8 @@ void NodeHealth::check_log_writer() {
   // It also recovers on one node slightly before the next.
   if (slow_ && !others_would_lead()) no_successor_at_ = context_.now();
   sick_ = stalled && context_.now() - no_successor_at_ > timings.disk_stall / 4;
+  // A slow disk is sick only during a part of each write.
+  if (sick_) behind_until_ = context_.now() + 5 * timings.disk_stall;
   replicas_.set_all_barred(sick_ || drained_);
 }
 
@@ -75,9 +77,16 @@ void NodeHealth::finish_drain() {
   replicas_.set_all_barred(true);
 }
 
+void NodeHealth::step_aside(bool is_sick) {
+  sick_elsewhere_ = is_sick;
+  announce();
+}
+
 void NodeHealth::announce() {
-  const bool aside = slow_ || draining_ || space_.full;
-  if (std::exchange(aside_, aside) != aside) peers_.broadcast(FrameKind::kAside, std::string(1, aside ? '\1' : '\0'));
+  const bool aside = slow_ || draining_ || space_.full || sick_elsewhere_;
+  if (std::exchange(aside_, aside) == aside) return;
+  aside_since_ = context_.now();
+  peers_.broadcast(FrameKind::kAside, std::string(1, aside ? '\1' : '\0'));
 }
 
 void NodeHealth::on_peer_up(std::size_t peer) {
@@ -87,7 +96,7 @@ void NodeHealth::on_peer_up(std::size_t peer) {
 Result<> NodeHealth::on_aside(std::size_t peer, std::string_view payload) {
   if (payload.size() != 1 || static_cast<unsigned char>(payload[0]) > 1)
     return fail(Code::kProtocol, "malformed step-aside frame");
-  peers_[peer].aside = payload[0] == '\1';
+  if (!std::exchange(peers_[peer].aside, payload[0] == '\1')) peers_[peer].aside_since = context_.now();
   return {};
 }
 

@@ -20,6 +20,12 @@ class NodeHealth {
   /// Whether the node is giving up all leadership.
   bool resigning() const { return sick_ || draining_; }
   bool others_would_lead() const;
+  /// Whether the node's followers append too late, or not at all, so that reads must not wait for them.
+  bool falls_behind() const { return space_.critical || context_.now() < behind_until_; }
+  /// Steps aside for a reason outside the groups, or takes that back.
+  void step_aside(bool is_sick);
+  /// How long the node has stood aside without a break, or zero.
+  Duration aside_for() const { return aside_ ? context_.clock.monotonic() - aside_since_ : Duration::zero(); }
 
   /// Steps aside permanently. Returns how many shards could still be handed over, and starts that if `transfer` is set.
   std::size_t drain(bool transfer);
@@ -41,7 +47,10 @@ class NodeHealth {
   kv::DiskGuard::State space_;
   bool checking_space_ = false;
   bool draining_ = false, drained_ = false;
+  bool sick_elsewhere_ = false;
   bool aside_ = false;  // as last announced
+  MonotonicTime aside_since_{};
+  MonotonicTime behind_until_ = MonotonicTime::min();
 };
 
 }  // namespace kraken::group

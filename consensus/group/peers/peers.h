@@ -23,6 +23,7 @@ struct PeerInfo {
   std::uint32_t version = kFirstVersion;  // of its binary, which closes the connection on frames of a later one
   MonotonicTime up_since{};
   bool aside = false;  // it has asked not to be given leadership
+  MonotonicTime aside_since{};
 };
 
 class Peers {

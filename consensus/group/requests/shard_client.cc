@@ -95,6 +95,10 @@ bool ShardClient::leaderless(const Replica& replica) const {
   return context_.now() - replica.led >= 2 * context_.options.timings.election_max;
 }
 
+bool ShardClient::can_read(const Replica* replica) const {
+  return replica != nullptr && replica->fenced.empty() && (!is_behind_ || replica->leads());
+}
+
 /// Trusts the local replica, then the last hint. Otherwise tries the members in turn, the shard's voters first.
 std::size_t ShardClient::pick_leader(ShardId shard) const {
   if (!topology_.formed()) return kNobody;
@@ -175,7 +179,7 @@ Request ShardClient::begin(Attempt attempt) {
 /// Sends readers to other nodes if the local replica cannot serve them.
 void ShardClient::redirect_reads(ShardId shard) {
   const Replica* replica = replicas_.find(shard);
-  const bool unreadable = !replica || !replica->fenced.empty();
+  const bool unreadable = !can_read(replica);
   if (!unreadable && (replica->core.leader() || !leaderless(*replica) || replicas_.connected_peers(*replica).empty()))
     return;
   std::erase_if(shards_[shard.value()].reads, [&](const PendingPtr& pending) {
@@ -321,7 +325,7 @@ void ShardClient::on_session_reply(const Attempt& attempt, const Reply& reply) {
 void ShardClient::on_read_reply(Attempt& attempt, const Reply& reply) {
   Shard& state = shards_[attempt.shard.value()];
   const Replica* replica = replicas_.find(attempt.shard);
-  if (reply.outcome != Reply::Outcome::kDone || !replica || !replica->fenced.empty()) {
+  if (reply.outcome != Reply::Outcome::kDone || !can_read(replica)) {
     for (PendingPtr& pending : attempt.reads)
       if (!pending->done) state.reads.push_back(std::move(pending));
     state.paused_until = context_.now() + kRetryPause;
@@ -373,6 +377,13 @@ void ShardClient::on_unreadable(const Replica& replica) {
   if (const auto leader = replica.core.leader(); leader && !replica.leads() && state.hint == kNobody)
     state.hint = topology_.peer_of(*leader).value_or(kNobody);
   wake(replica.shard);
+}
+
+void ShardClient::set_behind(bool is_behind) {
+  if (std::exchange(is_behind_, is_behind) || !is_behind) return;
+  for (std::uint16_t shard = 0; shard < shards_.size(); ++shard)
+    if (const Replica* replica = replicas_.find(ShardId{shard}); replica != nullptr && !can_read(replica))
+      on_unreadable(*replica);
 }
 
 void ShardClient::on_peer_down(std::size_t peer) {

@@ -55,6 +55,8 @@ class ShardClient {
   void on_applied(const Replica& replica);
   /// The local replica was fenced or is being destroyed.
   void on_unreadable(const Replica& replica);
+  /// While it is set, only leaders serve linearizable reads on this node. The others go to the leader as queries.
+  void set_behind(bool is_behind);
   void on_peer_down(std::size_t peer);
   /// Fails requests that are past their deadline (all of them once the engine has stopped), and retries attempts that
   /// got no reply.
@@ -105,6 +107,7 @@ class ShardClient {
   bool admit(ShardId shard, const PendingPtr& pending, std::size_t queued, std::string_view what);
   void reject(ShardId shard, const PendingPtr& pending, Code code, std::string_view why);
   bool leaderless(const Replica& replica) const;
+  bool can_read(const Replica* replica) const;
   std::size_t pick_leader(ShardId shard) const;
   std::size_t pick_replica(ShardId shard, const Query& query, std::size_t leader) const;
   void send(ShardId shard);
@@ -130,6 +133,7 @@ class ShardClient {
   std::set<ShardId> active_;  // shards that are not empty()
   std::vector<ShardId> dirty_;
   std::unordered_map<std::uint64_t, Attempt> attempts_;  // by request ID
+  bool is_behind_ = false;
 };
 
 }  // namespace kraken::group

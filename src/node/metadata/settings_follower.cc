@@ -32,6 +32,15 @@ void SettingsFollower::changed(std::string_view prefix) {
   }
 }
 
+void SettingsFollower::read_from_quorum() {
+  const std::scoped_lock lock(mutex_);
+  for (auto& [whole, followed] : followed_) {
+    followed.stale = {whole};
+    followed.needs_quorum = true;
+    followed.changed.notify();
+  }
+}
+
 Result<> SettingsFollower::load(const kv::View& store, std::string_view prefix, const Listener& listener) {
   const state::ShardRows rows(store, kSystemShard);
   Reads reads;
@@ -61,17 +70,19 @@ net::Worker SettingsFollower::follow(Settings settings, std::string_view prefix,
 net::Task<> SettingsFollower::read_stale(Settings settings, Followed& followed, std::string prefix,
                                          const Listener& listener, Duration pause) {
   std::set<std::string> stale;
+  bool needs_quorum = false;
   {
     const std::scoped_lock lock(mutex_);
     stale.swap(followed.stale);
+    std::swap(needs_quorum, followed.needs_quorum);
   }
   if (followed.read_at && system_clock().monotonic() >= *followed.read_at + kRereadAfter) stale = {prefix};
   if (stale.empty()) co_return Result<>();
   Reads reads;
   for (const std::string& part : stale) {
-    auto found = co_await settings.list(part, Read::kLocal);
+    auto found = co_await settings.list(part, needs_quorum ? Read::kLinearizable : Read::kLocal);
     if (!found) {
-      changed(prefix);
+      needs_quorum ? read_from_quorum() : changed(prefix);
       co_return std::unexpected(std::move(found).error());
     }
     reads.emplace(part, *std::move(found));

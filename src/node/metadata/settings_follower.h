@@ -23,6 +23,8 @@ class SettingsFollower {
 
   /// The settings whose names start with `prefix` may have changed. Does not block.
   void changed(std::string_view prefix);
+  /// Reads all followed settings from a quorum, because this node's replica gets no changes. Does not block.
+  void read_from_quorum();
   /// Reads what the store has, before Raft has started.
   Result<> load(const kv::View& store, std::string_view prefix, const Listener& listener);
   /// A worker whose listener hears the first successful read even if it finds nothing, and then changes at most once
@@ -36,6 +38,7 @@ class SettingsFollower {
  private:
   struct Followed {
     std::set<std::string> stale;  // prefixes
+    bool needs_quorum = false;    // for the next read that succeeds
     net::Event changed;
     std::optional<MonotonicTime> read_at;  // only the worker uses it
   };

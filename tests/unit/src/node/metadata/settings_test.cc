@@ -142,6 +142,16 @@ TEST_F(ClusterSettings, AFollowerStartsFromTheStoreAndReadsAllAfterASnapshot) {
   EXPECT_THAT(heard(), ElementsAre("-policy/quota/a policy/quota/b=2"));
 }
 
+TEST_F(ClusterSettings, AFollowerWhoseReplicaStandsStillReadsFromTheQuorum) {
+  follow_policy();
+  EXPECT_THAT(heard(), ElementsAre(""));
+  port_.fake.lag();
+  is_observed_ = false;
+  ASSERT_TRUE(wait(settings_.put(quota_, 1)));
+  follower_.read_from_quorum();
+  EXPECT_THAT(heard(), ElementsAre("policy/quota/a=1"));
+}
+
 TEST_F(ClusterSettings, AFailedReadIsNotAnEmptyOne) {
   ASSERT_TRUE(wait(settings_.put(quota_, 1)));
   port_.fake.set_down(true);
