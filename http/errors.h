@@ -12,12 +12,14 @@ namespace kraken::http {
 inline constexpr const char* kTimeoutHeader = "Kraken-Timeout-Ms";
 /// On an error response: the server is overloaded, which may be the only cause.
 inline constexpr const char* kBusyHeader = "Kraken-Busy";
-/// On an error response: a backend has refused, so other nodes would respond alike.
+/// On an error response: a backend has refused.
 inline constexpr const char* kRefusedHeader = "Kraken-Refused";
+/// On an error response: "access" or "backend" (Error::blame). Without it, the failure is the sender's own.
+inline constexpr const char* kBlameHeader = "Kraken-Blame";
 
 /// A refusal of our own credentials is no fault of the client, so it becomes kUnavailable.
 Error for_client(const Error& error);
-/// Carry a refusal (Error::refused) from one of our processes to the next.
+/// Carry Error::refused and Error::blame from one of our processes to the next.
 void add_refusal(Headers& headers, const Error& error);
 Error with_refusal(Error error, const Headers& headers);
 /// The number at the start of a header's value, or 0.

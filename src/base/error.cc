@@ -42,10 +42,10 @@ const CodeInfo& info(Code code) noexcept {
 std::string Error::to_string() const { return fmt::format("{}: {}", info(code).name, detail); }
 
 Error Error::within(std::string_view what) && {
-  return Error{code, fmt::format("{}: {}", what, detail), refused, retry_after_s};
+  return Error{code, fmt::format("{}: {}", what, detail), refused, retry_after_s, blame};
 }
 
-Error Error::within(std::string_view what) const& { return Error{code, fmt::format("{}: {}", what, detail), refused, retry_after_s}; }
+Error Error::within(std::string_view what) const& { return Error{code, fmt::format("{}: {}", what, detail), refused, retry_after_s, blame}; }
 
 std::unexpected<Error> fail_errno(int errno_value, std::string_view what) {
   const Code code = errno_value == ENOSPC || errno_value == EDQUOT ? Code::kDiskFull

@@ -51,7 +51,7 @@ struct CodeInfo {
 /// The table's row. Total: an unknown value answers the row of kInternal.
 const CodeInfo& info(Code code) noexcept;
 
-/// What another service has refused. Every node would get the same response, so no caller tries elsewhere.
+/// What another service has refused.
 enum class Refused : std::uint8_t {
   kNothing,
   kObject,  // requests for this object
@@ -60,16 +60,24 @@ enum class Refused : std::uint8_t {
   kPaused,  // one of those, and such requests have been paused
 };
 
+/// Whose failure it is, which tells whether another node may succeed.
+enum class Blame : std::uint8_t {
+  kNode,     // of the process that gave the error
+  kAccess,   // that node could not reach a backend or log in to it, which may be the fault of either
+  kBackend,  // every node would get the same
+};
+
 struct [[nodiscard]] Error {
   Code code = Code::kInternal;
   std::string detail;
   Refused refused = Refused::kNothing;
   std::uint32_t retry_after_s = 0;  // of a refusal; 0: unknown
+  Blame blame = Blame::kNode;
 
   bool retryable() const noexcept { return info(code).retryable; }
   bool is_refusal() const noexcept { return refused != Refused::kNothing; }
   /// The same error under another code.
-  Error as(Code other) const { return {other, detail, refused, retry_after_s}; }
+  Error as(Code other) const { return {other, detail, refused, retry_after_s, blame}; }
   /// "not_found: tag library/app:v1"
   std::string to_string() const;
   /// The same error, with what was being done put in front: "push of sha256:ab..: <detail>".

@@ -13,6 +13,17 @@ constexpr std::size_t kKeysMax = 200'000;  // that are looked through for names
 
 }  // namespace
 
+Error blamed(Error error) {
+  if (error.code == Code::kCancelled) return error;
+  constexpr Code kAboutObject[] = {Code::kNotFound, Code::kTooLarge,       Code::kCorrupt,
+                                   Code::kConflict, Code::kDigestMismatch, Code::kOutcomeUnknown};
+  // A rate limit or a server error is the same for all nodes, but each has its own credentials and its own route.
+  const bool is_same_for_all = (error.is_refusal() && error.code != Code::kDenied) ||
+                               std::ranges::find(kAboutObject, error.code) != std::end(kAboutObject);
+  error.blame = is_same_for_all ? Blame::kBackend : Blame::kAccess;
+  return error;
+}
+
 net::Task<void> Backend::list_sizes(std::string /*prefix*/, EachSize /*each*/) { co_return Result<>(); }
 
 net::Task<std::vector<std::string>> Backend::names(std::string prefix, std::string after, std::size_t limit) {

@@ -91,6 +91,9 @@ class Backend {
   virtual HubClient* hub() { return nullptr; }
 };
 
+/// Sets Error::blame on a failure of a request to a backend.
+Error blamed(Error error);
+
 /// Whether a server gave no answer to a request that failed after `waited`. Callers often give up before a timeout.
 bool was_silent(const Error& error, Duration waited);
 /// What a request that changes something failed with: where no answer came, it may have happened.

@@ -43,12 +43,17 @@ class Transfer final : public Download {
   std::uint64_t given_ = 0;
 };
 
+/// These keys name no credentials, so what one node is denied says nothing about the others.
+Pauses::Keys keys_of(std::string object, std::string rate) {
+  return {.object = std::move(object), .rate = std::move(rate), .login = "login", .shares_denials = false};
+}
+
 }  // namespace
 
 Result<> CircuitBreaker::check_answering() const {
   const std::scoped_lock lock(mutex_);
   if (silent_ < kSilentMax || system_clock().monotonic() >= try_at_) return {};
-  return fail(Code::kUnavailable, "the backend is unreachable: {}", why_);
+  return std::unexpected(blamed({Code::kUnavailable, "the backend is unreachable: " + why_}));
 }
 
 Result<> CircuitBreaker::may_ask() {
@@ -91,13 +96,17 @@ net::Task<T> CircuitBreaker::ask(net::Task<T> request, std::string object) {
 
 template <class T>
 net::Task<T> CircuitBreaker::read(std::string object, std::function<net::Task<T>()> request) {
-  return pauses_.run<T>({.object = object, .rate = "reads", .login = "login"}, true,
-                        [this, object, request = std::move(request)] { return ask(request(), object); });
+  const std::function<net::Task<T>()> attempt = [&] { return ask(request(), object); };
+  auto answer = co_await pauses_.run<T>(keys_of(object, "reads"), true, attempt);
+  if (!answer) co_return std::unexpected(blamed(std::move(answer).error()));
+  co_return answer;
 }
 
 net::Task<void> CircuitBreaker::change(std::function<net::Task<void>()> request) {
-  return pauses_.run<void>({.rate = "writes", .login = "login"}, false,
-                           [this, request = std::move(request)] { return ask(request()); });
+  const std::function<net::Task<void>()> attempt = [&] { return ask(request()); };
+  auto answer = co_await pauses_.run<void>(keys_of("", "writes"), false, attempt);
+  if (!answer) co_return std::unexpected(blamed(std::move(answer).error()));
+  co_return answer;
 }
 
 net::Task<Object> CircuitBreaker::stat(std::string key) {
@@ -118,7 +127,7 @@ net::Task<Slots::Slot> CircuitBreaker::download_slot(std::string repository, std
   if (auto slot = slots_->try_take(repository)) co_return *std::move(slot);
   {
     KR_CO_TRY(Slots::Slot slot, co_await small_slots_.take(repository));
-    const Pauses::Keys keys{.object = "stat " + key, .rate = "reads", .login = "login"};
+    const Pauses::Keys keys = keys_of("stat " + key, "reads");
     const auto object =
         co_await net::with_deadline(kPatience, pauses_.run<Object>(keys, false, [&] { return inner_->stat(key); }));
     if (!object && object.error().code == Code::kCancelled) co_return std::unexpected(object.error());

@@ -47,7 +47,7 @@ struct Pauses::State {
     return pauses[key];
   }
 
-  void refuse(const std::string& key, const Backoff& backoff, Error& error, MonotonicTime now) {
+  void refuse(const std::string& key, const Backoff& backoff, Error& error, MonotonicTime now, bool is_shared) {
     Pause& pause = find_or_add(key, now);
     const Duration asked = std::min<Duration>(std::chrono::seconds(error.retry_after_s), kLongest);
     // Requests that were on their way when the pause began tell nothing new.
@@ -56,7 +56,8 @@ struct Pauses::State {
       const Duration length = error.retry_after_s > 0 ? asked : std::max(least, backoff.delay(pause.refusals + 1));
       pause = {.error = error, .refusals = pause.refusals + 1, .until = now + length};
       const auto milliseconds = static_cast<std::uint32_t>(length / std::chrono::milliseconds(1));
-      if (publish) publish({key, milliseconds, pause.refusals, std::to_underlying(error.code), error.detail});
+      if (publish && is_shared)
+        publish({key, milliseconds, pause.refusals, std::to_underlying(error.code), error.detail});
     }
     error = pause.error_at(now);
     changed.notify();
@@ -124,7 +125,8 @@ void Pauses::record(const Keys& keys, Error* error) const {
   const std::scoped_lock lock(state_->mutex);
   const auto note = [&](const std::string& key, Refused kind, const Backoff& backoff) {
     if (key.empty()) return;
-    if (error != nullptr && error->refused == kind) return state_->refuse(prefix_ + key, backoff, *error, now);
+    if (error != nullptr && error->refused == kind)
+      return state_->refuse(prefix_ + key, backoff, *error, now, keys.shares_denials || error->code != Code::kDenied);
     if (const auto* pause = state_->find(prefix_ + key, now); pause != nullptr && was_answered && pause->until <= now) {
       state_->pauses.erase(prefix_ + key);
       if (state_->publish) state_->publish({.key = prefix_ + key, .detail = ""});

@@ -18,6 +18,7 @@ class Pauses {
     std::string object = {};
     std::string rate = {};
     std::string login = {};
+    bool shares_denials = true;  // with the other nodes, as it does every other pause
   };
 
   using Notice = BackendPause;

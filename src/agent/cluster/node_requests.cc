@@ -239,12 +239,15 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
       return finish(attempt, std::move(response));
 
     Error error = api::error_of(*response, name_of(node)).as(Code::kUnavailable);
-    if (error.is_refusal()) return finish(attempt, std::unexpected(std::move(error)));
+    const bool is_refusal = error.is_refusal();
+    if (is_refusal && error.blame != Blame::kAccess) return finish(attempt, std::unexpected(std::move(error)));
+    // Another node may have better credentials for the backend, but this one would only repeat itself.
+    if (is_refusal && failures_left_ > 0) --failures_left_;
     if (is_unknown)
       error = {Code::kDenied, "the nodes do not accept this agent's certificate: " + error.detail, Refused::kLogin};
     const bool is_busy = headers.has(http::kBusyHeader);
     const bool has_timed_out = !is_busy && now() - attempt.began >= NodeHealth::kStuckAfter;
-    if (!is_stale_404 && !has_timed_out && !(is_unknown && was_answered_)) retry(node, is_busy);
+    if (!is_refusal && !is_stale_404 && !has_timed_out && !(is_unknown && was_answered_)) retry(node, is_busy);
     was_answered_ = true;
     has_failed_ |= !is_busy;
     if (is_stale_404 && request_.takes_stale_404) {

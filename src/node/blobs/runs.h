@@ -18,8 +18,10 @@ struct RunProgress {
   std::atomic<bool> stalled{false};       // see backends/stall_watch.h
 
   Result<> check_progress(std::string_view name) const {
-    if (stalled) return fail(Code::kDeadlineExceeded, "{}: the backend request timed out", name);
-    return {};
+    if (!stalled) return {};
+    return std::unexpected(Error{.code = Code::kDeadlineExceeded,
+                                 .detail = fmt::format("{}: the backend request timed out", name),
+                                 .blame = Blame::kAccess});
   }
 };
 

@@ -21,20 +21,33 @@ constexpr Duration kKeepUnrestorable = std::chrono::minutes(10);
 constexpr std::size_t kLossesMax = 100;
 constexpr std::size_t kLocationsMax = 16;
 
-/// To whoever pulls, a backend that fails is no more than a blob that cannot be had now; and no other node is asked for
-/// it.
+/// To whoever pulls, a fetch that fails is no more than a blob that cannot be had now.
 std::unexpected<Error> failed(const backend::Place& place, Error error) {
-  constexpr Code kSaid[] = {Code::kNotFound, Code::kCancelled, Code::kDiskFull, Code::kOverloaded};
-  if (std::ranges::find(kSaid, error.code) == std::end(kSaid)) error.code = Code::kDeadlineExceeded;
-  return std::unexpected(std::move(error).within(place.title()));
+  if (error.code == Code::kDigestMismatch || error.code == Code::kTooLarge) error.blame = Blame::kBackend;
+  const bool is_own = error.blame == Blame::kNode;
+  if (error.code != Code::kDiskFull && error.code != Code::kOverloaded)
+    error.code = is_own ? Code::kUnavailable : Code::kDeadlineExceeded;
+  return std::unexpected(is_own ? std::move(error) : std::move(error).within(place.title()));
+}
+
+/// The holders keep the order of `labels`, but those that do not respond come last.
+std::vector<std::string> holders_to_ask(const std::vector<std::string>& labels, const metadata::BlobRow& row,
+                                        const Options& options) {
+  std::vector<std::string> holders;
+  std::ptrdiff_t responding = 0;
+  for (const std::string& label : labels) {
+    const auto named = std::ranges::find(row.holders, label, &metadata::Holder::label);
+    if (named == row.holders.end() || named->suspect) continue;
+    holders.insert(options.responds(label) ? holders.begin() + responding++ : holders.end(), label);
+  }
+  return holders;
 }
 
 }  // namespace
 
-bool may_differ(Code code) {
-  constexpr Code kOfOneNode[] = {Code::kUnavailable, Code::kClosed, Code::kUnsupported, Code::kCorrupt,
-                                 Code::kDiskFull};
-  return std::ranges::find(kOfOneNode, code) != std::end(kOfOneNode);
+Turns BackendCache::turns_of(std::vector<std::string> labels, std::string_view name) {
+  const backend::Place* const place = name.empty() ? nullptr : place_of(name);
+  return {std::move(labels), place == nullptr ? std::string() : place->name, outsiders_};
 }
 
 net::Task<void> BackendCache::write_back(Digest digest, std::string place) {
@@ -47,20 +60,20 @@ net::Task<void> BackendCache::write_back(Digest digest, std::string place) {
   if (!found.readable()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
   if (is_written()) co_return Result<>();
   // The same one first for all who ask, so that they share its transfer.
-  Error last{Code::kUnavailable, fmt::format("blob {}: all nodes that hold it are unreachable", digest.str())};
-  for (const std::string& label : ring_.get()->order(digest.shard_id())) {
-    const auto named = std::ranges::find(found.row->holders, label, &metadata::Holder::label);
-    if (named == found.row->holders.end() || named->suspect) continue;
+  std::vector<std::string> holders = holders_to_ask(ring_.get()->order(digest.shard_id()), *found.row, options_);
+  if (holders.empty())
+    co_return fail(Code::kUnavailable, "blob {}: all nodes that hold it are unreachable", digest.str());
+  Turns turns(std::move(holders), place, outsiders_);
+  while (const auto label = turns.next()) {
     auto written =
-        co_await (label == options_.self ? write_back_here(digest, place)
-                                         : peers_.command(label, api::kBetweenNodes.write_back({digest, place})));
-    const bool is_missing = !written && written.error().code == Code::kNotFound;  // the file
-    if (written || written.error().is_refusal() || (!may_differ(written.error().code) && !is_missing))
-      co_return written;
-    last = std::move(written).error().within(label);
+        co_await (*label == options_.self ? write_back_here(digest, place)
+                                          : peers_.command(*label, api::kBetweenNodes.write_back({digest, place})));
+    if (!written && written.error().code == Code::kOverloaded) co_return written;
+    // The record exists, so it is this holder's file that is missing.
+    if (!written && written.error().code == Code::kNotFound) written.error().code = Code::kUnavailable;
+    if (turns.take(written)) co_return written;
   }
-  if (last.code == Code::kNotFound) last.code = Code::kUnavailable;
-  co_return std::unexpected(std::move(last));
+  co_return turns.failure();
 }
 
 net::Task<void> BackendCache::write_back_here(Digest digest, std::string place) {
@@ -98,16 +111,16 @@ net::Task<void> BackendCache::write_back_now(Digest digest, std::string name) {
 
 net::Task<void> BackendCache::refresh(std::string name, Digest digest, Duration patience) {
   if (options_.backends == nullptr) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
-  Error last{Code::kUnavailable, fmt::format("blob {}: all of its owners are unreachable", digest.str())};
-  for (const std::string& label : fetchers(digest)) {
-    const auto patience_ms = static_cast<std::uint64_t>(patience / std::chrono::milliseconds(1));
-    const auto request = api::kBetweenNodes.refresh({digest, name, patience_ms});
-    auto got = co_await (label == options_.self ? refresh_here(name, digest, patience)
-                                                : resources_.while_responding(label, peers_.command(label, request)));
-    if (got || !may_differ(got.error().code)) co_return got;
-    last = std::move(got).error().within(label);
+  const auto patience_ms = static_cast<std::uint64_t>(patience / std::chrono::milliseconds(1));
+  const auto request = api::kBetweenNodes.refresh({digest, name, patience_ms});
+  Turns turns = turns_of(fetchers(digest), name);
+  while (const auto label = turns.next()) {
+    auto got =
+        co_await (*label == options_.self ? refresh_here(name, digest, patience)
+                                          : resources_.while_responding(*label, peers_.command(*label, request)));
+    if (turns.take(got)) co_return got;
   }
-  co_return std::unexpected(std::move(last));
+  co_return turns.failure();
 }
 
 net::Task<void> BackendCache::refresh_here(std::string name, Digest digest, Duration patience) {
@@ -125,8 +138,9 @@ Runs::Work BackendCache::refresh_work(std::string name, Digest digest) {
 
 net::Task<void> BackendCache::refresh_noted(std::string name, Digest digest, std::shared_ptr<Run> run) {
   const std::string refresh = refresh_name(name, digest);
-  auto got = co_await refresh_now(std::move(name), digest, std::move(run));
+  auto got = co_await refresh_now(name, digest, std::move(run));
   if (got || got.error().code == Code::kCancelled) co_return got;
+  if (got.error().code == Code::kNotFound && !is_backed(name)) got.error().blame = Blame::kAccess;
   Duration lasts = got.error().code == Code::kNotFound ? kKeepNotFound : kKeepFailure;
   if (const std::chrono::seconds paused(got.error().retry_after_s); paused.count() > 0)
     lasts = std::min<Duration>(lasts, paused);

@@ -4,6 +4,7 @@
 
 #include "src/base/problems.h"
 #include "src/base/ttl_cache.h"
+#include "src/node/blobs/backends/turns.h"
 #include "src/node/blobs/reading/piece_hashes.h"
 #include "src/node/blobs/reading/replica_reader.h"
 #include "src/node/blobs/receiving/swarm_copies.h"
@@ -15,9 +16,6 @@ namespace kraken::blobs {
 /// The longest and the shortest time that a reader waits for a blob to be fetched.
 inline constexpr Duration kRefreshMax = std::chrono::minutes(15);
 inline constexpr Duration kRefreshMin = std::chrono::milliseconds(60);
-
-/// Whether another node may succeed where one failed with this code.
-bool may_differ(Code code);
 
 class BackendCache : public Component {
  public:
@@ -70,6 +68,8 @@ class BackendCache : public Component {
   /// Forgets the losses that a push or a delete has since resolved.
   net::Task<void> check_losses();
 
+  /// The turns of these nodes at a fetch for this namespace.
+  Turns turns_of(std::vector<std::string> labels, std::string_view name);
   /// The backend of this namespace's blobs, or null.
   const backend::Place* place_of(std::string_view name) const {
     return options_.backends == nullptr ? nullptr : options_.backends->for_blobs(name);
@@ -121,6 +121,7 @@ class BackendCache : public Component {
   ReplicaReader& reader_;
   PieceHashes& hashes_;
   SwarmCopies& copies_;
+  Outsiders outsiders_;
   std::atomic<std::uint32_t> write_backs_{0};  // running on this node
   TtlCache<Error> failures_{10'000};           // by refresh_name
   TtlCache<bool> unrestorable_{10'000};        // the same; HEAD reports these missing, so that clients upload them

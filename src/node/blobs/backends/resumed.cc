@@ -23,7 +23,7 @@ net::Task<std::size_t> Resumed::read(std::span<char> into) {
     const Code code = got.error().code;
     if (code == Code::kCancelled || code == Code::kNotFound || code == Code::kDenied ||
         breaks == (given_ < kWorthWaitingBytes ? kBreaksMax : kLateBreaksMax))
-      co_return got;
+      co_return std::unexpected(backend::blamed(std::move(got).error()));
     const Duration paused = std::chrono::seconds(got.error().retry_after_s);
     KR_CO_CHECK(co_await net::sleep_for(std::clamp(paused, kAfterBreak.delay(breaks + 1), kAfterBreak.max)));
   }

@@ -161,7 +161,7 @@ net::Task<void> Describer::follow(Watch& watch, Search& search) {
     if (code == Code::kPending) continue;
     if (code == Code::kCancelled || (is_new && code != Code::kConflict) || ++searches == kSearchesMax)
       co_return std::unexpected(info.error());
-    search.failed = may_differ(code) ? search.source : "";
+    search.failed = is_failure_of_node(info.error()) ? search.source : "";
     search.source.clear();
     KR_CO_CHECK(co_await net::sleep_for((searches - 1) * 50ms));
   }
@@ -211,12 +211,14 @@ net::Task<TorrentInfo> Describer::ask_fetchers(Search& search) {
   std::vector<std::string> others = owners(search.request.digest);
   std::erase(others, labels.front());
   auto info = co_await ask_all(search, Of::kRunningFetch, std::move(others));
-  if (!info && info.error().code == Code::kCancelled) co_return info;
-  for (auto label = labels.begin(); !knows_blob(info) && label != labels.end(); ++label) {
-    search.request.of = Of::kFetch;
+  if (knows_blob(info) || info.error().code == Code::kCancelled) co_return info;
+  search.request.of = Of::kFetch;
+  Turns turns = cache_.turns_of(std::move(labels), search.request.name);
+  while (const auto label = turns.next()) {
     info = co_await ask(*label, search.request);
     if (knows_blob(info)) search.source = *label;
-    if (!info && !may_differ(info.error().code)) break;
+    if (turns.take(info)) break;
+    info = turns.failure();
   }
   search.request.of = Of::kRunningFetch;
   co_return info;

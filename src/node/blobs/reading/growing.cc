@@ -134,21 +134,18 @@ net::Task<SourcePtr> BackendCache::open_coming(std::string name, Digest digest, 
 
 net::Task<SourcePtr> BackendCache::open_at_fetcher(std::string name, Digest digest, std::uint64_t offset,
                                                    std::optional<std::uint64_t> length, bool* relays) {
-  Error last{Code::kUnavailable, fmt::format("blob {}: all of its owners are unreachable", digest.str())};
-  for (const std::string& label : fetchers(digest)) {
-    if (label == options_.self) {
-      auto opened = co_await open_coming_here(name, digest, offset, length);
-      if (opened || !may_differ(opened.error().code)) co_return opened;
-      last = std::move(opened).error().within(label);
-      continue;
-    }
-    auto coming = co_await resources_.while_responding(label, peers_.open_coming(label, name, digest, offset, length));
-    if (relays != nullptr) *relays = coming.has_value();
-    if (coming) co_return std::make_unique<Remote>(*std::move(coming), resources_, label);
-    if (!may_differ(coming.error().code)) co_return std::unexpected(std::move(coming).error());
-    last = std::move(coming).error().within(label);
+  Turns turns = turns_of(fetchers(digest), name);
+  while (const auto label = turns.next()) {
+    const bool is_here = *label == options_.self;
+    auto opened = co_await (
+        is_here ? open_coming_here(name, digest, offset, length)
+                : resources_.while_responding(*label, peers_.open_coming(*label, name, digest, offset, length)));
+    if (!turns.take(opened)) continue;
+    if (is_here) co_return opened;
+    if (relays != nullptr) *relays = true;
+    co_return std::make_unique<Remote>(*std::move(opened), resources_, *label);
   }
-  co_return std::unexpected(std::move(last));
+  co_return turns.failure();
 }
 
 net::Task<SourcePtr> BackendCache::open_coming_here(std::string name, Digest digest, std::uint64_t offset,

@@ -14,7 +14,7 @@
 namespace kraken::agent::testing {
 namespace {
 
-enum class Fault : std::uint8_t { kFrozen, kDead, kFailing, kBusy, kBackendRefuses, kNone };
+enum class Fault : std::uint8_t { kFrozen, kDead, kFailing, kBusy, kBackendRefuses, kWrongPassword, kNone };
 
 /// Serves the cluster's routes behind a gateway that can forget its connections.
 class FaultyNode {
@@ -56,6 +56,8 @@ class FaultyNode {
     if (fault_ == Fault::kBusy) co_return fail(Code::kOverloaded, "overloaded");
     if (fault_ == Fault::kBackendRefuses && is_tag)
       co_return std::unexpected(Error{Code::kUnavailable, "HTTP 429", Refused::kPaused, 42});
+    if (fault_ == Fault::kWrongPassword && is_tag)
+      co_return std::unexpected(Error{Code::kUnavailable, "HTTP 401", Refused::kPaused, 5, Blame::kAccess});
     co_return co_await inner(exchange);
   }
 
@@ -224,6 +226,19 @@ TEST_P(Overload, ABackendsRefusalIsNotRetried) {
   EXPECT_EQ(reply.headers.first("Retry-After"), "42");
   clock_.advance(10s);
   EXPECT_EQ(sum(&FaultyNode::tag_requests), 1);
+}
+
+TEST_P(Overload, ANodeWithAWrongPasswordFailsNoPull) {
+  const std::size_t working = rng_.below(3);
+  for (const std::size_t other : {working + 1, working + 2}) nodes_.at(other % 3).set(Fault::kWrongPassword);
+  expect_pull();
+}
+
+TEST_P(Overload, APasswordThatIsWrongEverywhereCostsOneRequestPerNode) {
+  for (FaultyNode& node : nodes_) node.set(Fault::kWrongPassword);
+  EXPECT_EQ(get(kTagPath).status, 503);
+  clock_.advance(10s);
+  for (const FaultyNode& node : nodes_) EXPECT_EQ(node.tag_requests.load(), 1);
 }
 
 TEST_P(Overload, ForgottenConnectionsCostOneAttemptPerNode) {

@@ -72,6 +72,18 @@ TEST_F(PausesTest, AForbiddenObjectAffectsNoOtherButARefusedLoginDoes) {
   EXPECT_EQ(requests_, 3);
 }
 
+TEST_F(PausesTest, WhatOneNodeIsDeniedPausesNoOther) {
+  const Pauses other;
+  pauses_.set_publisher(std::bind_front(&Pauses::adopt, other));
+  const Pauses::Keys keys{.object = "a", .rate = "reads", .login = "login", .shares_denials = false};
+  for (const Refused kind : {Refused::kObject, Refused::kLogin}) {
+    Error denied{Code::kDenied, "HTTP 403", kind};
+    pauses_.record(keys, &denied);
+    EXPECT_FALSE(clock_.run(loop_.executor(), pauses_.admit(keys)));
+    EXPECT_TRUE(clock_.run(loop_.executor(), other.admit(keys)));
+  }
+}
+
 TEST(Refusal, LastsAsTheHeadersSay) {
   const auto seconds = [](http::Headers headers) {
     http::ClientResponse response;
