@@ -110,8 +110,9 @@ net::Task<> fetch_pinned(catalog::Catalog& catalog, Repository repository, Diges
   KR_CO_TRY(const auto wanted, co_await blobs_of_pin(metadata, repository, root));
   Result<> missing;
   for (const Digest& digest : wanted) {
-    KR_CO_TRY(const auto found, co_await metadata.blobs.get(digest, false, metadata::Read::kLocal));
-    if (found.readable() && !metadata::is_lost(*found.row)) continue;
+    // A blob that another repository brought is not yet this one's, and only the upstream can grant it.
+    KR_CO_TRY(const auto found, co_await metadata.blobs.get_in(repository, digest, metadata::Read::kLocal));
+    if (found.readable() && metadata::is_secured(*found.row, "")) continue;
     const auto fetched = co_await catalog.importer()->blob(repository, digest);
     if (!fetched && fetched.error().code != Code::kNotFound) co_return fetched;
     if (!fetched) missing = fetched;

@@ -258,9 +258,8 @@ net::Task<std::vector<metadata::Holder>> Uploads::place_quorum(std::shared_ptr<S
     const std::uint64_t seen = placing->changed.version();
     Duration wait = kSilenceCheck;
     std::set<std::string> silent;
-    if (system_clock().monotonic() - began >= kSilenceCheck)
-      for (const ring::Member& member : ring->members())
-        if (!options_.responds(member.label)) silent.insert(member.label);
+    for (const ring::Member& member : ring->members())
+      if (!options_.responds(member.label)) silent.insert(member.label);
     {
       const std::scoped_lock lock(placing->mutex);
       const MonotonicTime now = system_clock().monotonic();
@@ -274,7 +273,7 @@ net::Task<std::vector<metadata::Holder>> Uploads::place_quorum(std::shared_ptr<S
         if (!enough_at) enough_at = now;
         const Duration grace = std::max(options_.place_grace, (*enough_at - began) / 2);
         wait = *enough_at + grace - now;
-        if (placing->running.empty() || wait <= Duration::zero()) co_return placing->placed;
+        if (std::ranges::includes(silent, placing->running) || wait <= Duration::zero()) co_return placing->placed;
       } else if (placing->running.empty() && now - began < options_.place_patience && placers.may_ask_again()) {
         if (!again_at) again_at = now + kAskAgain;
         wait = *again_at - now;
