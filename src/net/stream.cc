@@ -45,7 +45,7 @@ Task<std::uint64_t> warm(FilePool& pool, int fd, std::uint64_t offset, std::uint
     return {};
   };
   for (int refusals = 0;; ++refusals) {
-    const auto ran = co_await pool.run(job);
+    const auto ran = co_await pool.run(job, Lane::kRead);
     if (ran) co_return until;
     // Giving up would cut off an answer that has begun.
     if (ran.error().code != Code::kOverloaded || refusals == kPoolRefusalsMax) co_return std::unexpected(ran.error());

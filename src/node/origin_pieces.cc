@@ -65,7 +65,7 @@ class SourceTorrent final : public p2p::Torrent {
 
 net::Task<std::shared_ptr<p2p::Torrent>> OriginPieces::find(Digest digest, std::string) {
   if (auto growing = blobs_.hashes.find(digest)) co_return std::make_shared<SourceTorrent>(std::move(growing));
-  KR_CO_CHECK(co_await pool_.run([&] { return store_.size_of(digest); }));
+  KR_CO_CHECK(co_await pool_.run([&] { return store_.size_of(digest); }, net::Lane::kRead));
   KR_CO_TRY(const auto known, co_await blobs_.reader.metainfo(digest));
   std::shared_ptr<const MetaInfo> metainfo(known, &known->metainfo);
   std::shared_ptr<blob::PieceChecks> checks;
@@ -75,7 +75,7 @@ net::Task<std::shared_ptr<p2p::Torrent>> OriginPieces::find(Digest digest, std::
     KR_TRY(checks, store_.checks(blob, *metainfo));
     midstates = store_.open_midstates(digest);
     return blob;
-  });
+  }, net::Lane::kRead);
   if (!opened && opened.error().code == Code::kCorrupt) {
     blobs_.replicas.damaged(digest);
     co_return fail(Code::kNotFound, "{}", opened.error().detail);

@@ -28,7 +28,7 @@ Resources::Resources(Options settings, const ring::CurrentRing& current_ring, bl
       peers(other_nodes),
       large_buffers(std::make_shared<LargeBuffers>(LargeBuffers::count_for(options.threads, memory_limit()))),
       ingest_pool(options.threads, options.ingest_queue, "ingest"),
-      file_pool(std::max<std::size_t>(options.threads, 4), 4096, "blobs"),
+      file_pool(std::max<std::size_t>(options.threads, 4), 4096, "blobs", 1),
       metainfo_cache(options.metainfo_cache_bytes) {
   for (std::size_t i = 0; i < loops.size(); ++i) scopes.emplace_back(loops.at(i).executor());
 }
@@ -58,11 +58,11 @@ net::Task<void> Component::remove_file(Digest digest) {
   });
 }
 
-net::Task<void> Component::remove_files(std::vector<Digest> digests, std::function<Result<>()> unlink) {
+net::Task<void> Component::remove_files(std::vector<Digest> digests, std::function<Result<>()> unlink, net::Lane lane) {
   const StopSeeding& stop_seeding = resources_.stop_seeding;
   // First, so that the pool and not the seeder's loop spends the time that freeing a large file takes.
   if (stop_seeding) KR_CO_CHECK(co_await stop_seeding(digests));
-  KR_CO_CHECK(co_await file_pool_.run(std::move(unlink)));
+  KR_CO_CHECK(co_await file_pool_.run(std::move(unlink), lane));
   // A peer may have asked for one of them in between.
   if (stop_seeding) KR_CO_CHECK(co_await stop_seeding(std::move(digests)));
   co_return Result<>();

@@ -71,7 +71,8 @@ class Component {
   /// Removes a blob's file, if there is one, and frees its space. REQUIRES: as for Store::remove.
   net::Task<void> remove_file(Digest digest);
   /// Runs `unlink` on the file pool, and has the seeder close those files: an open file keeps its space.
-  net::Task<void> remove_files(std::vector<Digest> digests, std::function<Result<>()> unlink);
+  net::Task<void> remove_files(std::vector<Digest> digests, std::function<Result<>()> unlink,
+                               net::Lane lane = net::Lane::kNormal);
   /// With this node's threads, buffers and limit.
   Ingest ingest_into(std::shared_ptr<blob::Upload> upload, std::shared_ptr<void> lease);
   /// Labels to ask for the bytes, holders first, then owners, without this node.

@@ -18,11 +18,12 @@ net::Task<TorrentInfo> PieceHashes::of_stored(Digest digest, HashQuery query) {
   KR_CO_TRY(const auto known, co_await metainfo(digest));
   TorrentInfo info{.metainfo = known->metainfo, .hashes = known->hashes};
   if (info.is_hashed()) co_return info.after(query.known);
-  KR_CO_CHECK(co_await file_pool_.run([&] {
+  const auto read = [&] {
     if (const auto log = store_.open_midstates(digest))
       info.hashes = log->hashes(info.metainfo, 0, info.metainfo.piece_count()).value_or(std::vector<PieceHash>());
     return store_.size_of(digest);
-  }));
+  };
+  KR_CO_CHECK(co_await file_pool_.run(read, net::Lane::kRead));
   if (info.is_hashed()) {
     metainfo_cache_.put(info.metainfo, info.hashes);
     co_return info.after(query.known);

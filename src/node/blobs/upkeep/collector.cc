@@ -106,7 +106,7 @@ net::Task<void> Collector::release_here(std::vector<Digest> digests) {
     guards->clear();
     return {};
   };
-  co_return co_await remove_files(std::move(orphans), std::move(unlink));
+  co_return co_await remove_files(std::move(orphans), std::move(unlink), net::Lane::kBackground);
 }
 
 }  // namespace kraken::blobs

@@ -135,7 +135,7 @@ net::Task<void> Scrubber::Impl::shard(ShardId id) {
       return true;
     }));
     return found;
-  }));
+  }, net::Lane::kBackground));
   const StoreId self = store.id();
   auto file = files.begin();
   for (metadata::Pages pages(metadata, id, metadata::state::ListBlobs(), metadata::Read::kLocal); pages.has_next();) {

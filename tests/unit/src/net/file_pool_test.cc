@@ -5,6 +5,7 @@
 #include <atomic>
 #include <future>
 #include <memory>
+#include <thread>
 
 #include "src/net/loop.h"
 #include "src/net/scope.h"
@@ -72,6 +73,54 @@ TEST(FilePool, AFullQueueIsAnErrorAtOnce) {
   release.set_value();
   pool.stop();
   EXPECT_EQ(0u, pool.queued());
+}
+
+Task<void> append_in(FilePool& pool, Lane lane, std::string& order) {
+  auto job = [lane, &order]() -> Result<> {
+    order += "rnb"[std::to_underlying(lane)];
+    return {};
+  };
+  co_return co_await pool.run(job, lane);
+}
+
+/// Occupies a thread until the promise is kept.
+std::promise<void> block_a_thread(FilePool& pool) {
+  std::promise<void> release;
+  std::promise<void> running;
+  const auto has_begun = running.get_future();
+  EXPECT_TRUE(pool.post([begun = std::move(running), released = release.get_future()]() mutable {
+    begun.set_value();
+    released.wait();
+  }));
+  has_begun.wait();
+  return release;
+}
+
+TEST(FilePool, ReadsGoFirstAndNoLaneStarves) {
+  Loop loop;
+  FilePool pool(1, 16);
+  Scope scope(loop.executor());
+  std::string order;
+  std::promise<void> release = block_a_thread(pool);
+  scope.spawn("job", append_in(pool, Lane::kBackground, order));
+  for (int i = 0; i < 2; ++i) scope.spawn("job", append_in(pool, Lane::kNormal, order));
+  for (int i = 0; i < 10; ++i) scope.spawn("job", append_in(pool, Lane::kRead, order));
+  while (pool.queued() < 13) std::this_thread::yield();
+  release.set_value();
+  scope.stop_and_wait(seconds(20));
+  EXPECT_EQ(order, "rrrrrrrrbnrrn");
+}
+
+TEST(FilePool, AReadRunsWhileWritesBlockTheirThreadsAndFillTheirQueue) {
+  Loop loop;
+  FilePool pool(1, 1, "test", 1);
+  std::string order;
+  std::promise<void> release = block_a_thread(pool);
+  EXPECT_TRUE(pool.post([&order] { order += 'n'; }));
+  EXPECT_TRUE(block_on(loop.executor(), append_in(pool, Lane::kRead, order)));
+  release.set_value();
+  pool.stop();
+  EXPECT_EQ(order, "rn");
 }
 
 TEST(FilePool, AfterStopNothingIsTaken) {
