@@ -164,4 +164,4 @@ def pushes(context: Context) -> Iterator[Figure]:
     yield Figure("collection/space_back_under_pushes", "s", [seconds], [idle_seconds], peer="idle")
     yield Figure("collection/slowdown", "x", [seconds / idle_seconds], target=2.5, at_most=True)
     yield Figure("collection/push_p90_ms", "ms", [p90], [baseline], peer="idle")
-    yield Figure("collection/push_p90", "x", [p90 / baseline], target=2, at_most=True)
+    yield Figure("collection/push_p90", "x", [p90 / baseline], target=1.5, at_most=True)

@@ -4,6 +4,7 @@
 #include "src/base/file.h"
 #include "src/net/identity.h"
 #include "src/node/blobs/backends/backend_cache.h"
+#include "src/node/blobs/upkeep/disk.h"
 #include "src/node/catalog/backends/backend_importer.h"
 #include "src/node/metadata/tag_history.h"
 
@@ -42,7 +43,8 @@ Result<> BackgroundJobs::open() {
   cache_expiry = std::make_unique<tasks::CacheExpiry>(std::move(expiry), *storage_.catalog);
   leftovers = std::make_unique<tasks::Leftovers>(*metadata_.client, external_.backends.get(), config_.gc.history);
   retention =
-      std::make_unique<tasks::Retention>(std::move(rules), *storage_.catalog, cache_expiry.get(), &metadata_.settings);
+      std::make_unique<tasks::Retention>(std::move(rules), *storage_.catalog, cache_expiry.get(), &metadata_.settings,
+                                         [this] { return storage_.blobs->disk.push_load(); });
   executor = std::make_unique<tasks::Executor>(
       tasks::Options{.collects = !config_.gc.disabled,
                      .on_failure = std::bind_front(&BackgroundJobs::task_failed, this)},

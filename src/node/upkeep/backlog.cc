@@ -36,10 +36,9 @@ net::Task<void> Backlog::step() {
   const auto shard = next_shard();
   if (!shard) co_return Result<>();
   last_ = *shard;
-  KR_CO_CHECK(co_await run_page(*shard, throttle_.begin_step(work_.page_max)));
-  if (const Duration pause = throttle_.end_step(); pause > Duration::zero())
-    KR_CO_CHECK(co_await net::sleep_for(pause));
-  co_return Result<>();
+  const Throttle::Step paced = throttle_.begin_step(work_.page_max);
+  KR_CO_CHECK(co_await run_page(*shard, paced.size));
+  co_return co_await throttle_.end_step(paced);
 }
 
 net::Task<void> Backlog::run_page(metadata::ShardId shard, std::uint32_t limit) {

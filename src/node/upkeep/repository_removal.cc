@@ -69,12 +69,12 @@ class Pass {
   /// Until the time is over or one fails: without a quorum each of the others would wait for its own deadline.
   net::Task<void> in_steps(std::vector<net::Task<void>> deletes) {
     for (auto next = deletes.begin(); next != deletes.end() && !is_over();) {
-      const auto end = std::ranges::next(next, throttle_.begin_step(kAtOnce), deletes.end());
+      const Throttle::Step step = throttle_.begin_step(kAtOnce);
+      const auto end = std::ranges::next(next, step.size, deletes.end());
       std::vector some(std::make_move_iterator(std::exchange(next, end)), std::make_move_iterator(end));
       for (const auto& done : co_await net::parallel(std::move(some), kAtOnce)) KR_CO_CHECK(done);
       if (progress_) KR_CO_CHECK(progress_(removal_));
-      if (const Duration pause = throttle_.end_step(); pause > Duration::zero())
-        KR_CO_CHECK(co_await net::sleep_for(pause));
+      KR_CO_CHECK(co_await throttle_.end_step(step));
     }
     co_return Result<>{};
   }

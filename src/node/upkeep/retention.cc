@@ -70,8 +70,8 @@ constexpr const char* kNoRules = "no `retention` rules are configured";
 }  // namespace
 
 Retention::Retention(RetentionRules rules, catalog::Catalog& catalog, const CacheExpiry* cache,
-                     const metadata::SettingsFollower* settings)
-    : rules_(std::move(rules)), catalog_(catalog), cache_(cache), settings_(settings) {
+                     const metadata::SettingsFollower* settings, PushLoad push_load)
+    : rules_(std::move(rules)), catalog_(catalog), cache_(cache), settings_(settings), throttle_(std::move(push_load)) {
   removed("tag");  // served from the start
   removed("manifest");
 }
@@ -107,6 +107,7 @@ net::Task<void> Retention::run_scheduled(jobs::Run& run, ShardId shard) const {
 }
 
 net::Task<void> Retention::execute(jobs::Run& run, ShardId shard, bool is_scheduled) const {
+  Throttle::Step step = throttle_.begin_step();
   KR_CO_TRY(RetentionPlan found, co_await plan(shard, is_scheduled ? kReviewTime : Duration()));
   const bool is_for_all = is_scheduled || run.record.subject.empty();
   KR_CO_TRY(const auto pattern, RepositoryPattern::parse(is_for_all ? "**" : run.record.subject));
@@ -122,6 +123,8 @@ net::Task<void> Retention::execute(jobs::Run& run, ShardId shard, bool is_schedu
   for (const Going& going : found.going) {
     const auto is_held = [&](const RetentionPlan::Held& held) { return held.repository == going.repository; };
     if (going.tag && std::ranges::any_of(found.held, is_held)) continue;
+    KR_CO_CHECK(co_await throttle_.end_step(step));
+    step = throttle_.begin_step();
     KR_CO_CHECK(run.check());
     if (!run.record.dry_run) {
       KR_CO_TRY(const bool has_gone, co_await remove(going));
@@ -130,6 +133,7 @@ net::Task<void> Retention::execute(jobs::Run& run, ShardId shard, bool is_schedu
     KR_CO_CHECK(co_await report(run, going, going.tag ? &*going.tag : nullptr));
     for (const NamedTag& signature : going.signatures) KR_CO_CHECK(co_await report(run, going, &signature));
   }
+  KR_CO_CHECK(co_await throttle_.end_step(step));
   if (cache_ != nullptr && !is_scheduled && is_for_all)
     KR_CO_CHECK(co_await cache_->expire(run, shard));  // it has its own schedule
   co_return Result<>{};

@@ -15,6 +15,7 @@
 #include "src/node/metadata/settings_follower.h"
 #include "src/node/upkeep/cache_expiry.h"
 #include "src/node/upkeep/retention_rules.h"
+#include "src/node/upkeep/throttle.h"
 #include "src/node/work/run.h"
 
 namespace kraken::tasks {
@@ -47,9 +48,9 @@ class Retention {
   /// The wait before a schedule applies a changed rule, which leaves time to review what it would delete.
   static constexpr std::chrono::hours kReviewTime{24};
 
-  /// `cache` may be null. `settings` has the stored rules, and may be null too.
+  /// `cache` may be null. `settings` has the stored rules, and may be null too. Runs yield to `push_load`.
   Retention(RetentionRules rules, catalog::Catalog& catalog, const CacheExpiry* cache = nullptr,
-            const metadata::SettingsFollower* settings = nullptr);
+            const metadata::SettingsFollower* settings = nullptr, PushLoad push_load = no_push_load);
   bool has_rules() const;
 
   /// Why retention deletes nothing now. Empty if it does.
@@ -82,6 +83,7 @@ class Retention {
   metadata::Client& metadata_ = catalog_.metadata();
   const CacheExpiry* const cache_;
   const metadata::SettingsFollower* const settings_;
+  mutable Throttle throttle_;  // of all runs, since that of one shard may be too short to measure the load
 };
 
 }  // namespace kraken::tasks

@@ -290,16 +290,16 @@ TEST(Throttle, PausesAfterEveryStepInProportionToPushes) {
   const auto under_load = [&](int permille, Duration step) {
     std::set<std::pair<std::uint32_t, Duration>> seen;
     for (int i = -200; i < 200; ++i) {
-      const std::uint32_t size = throttle.begin_step(512);
+      const Throttle::Step begun = throttle.begin_step(512);
       clock.advance(step);
       load += step * permille / 1000;
-      if (i >= 0) seen.emplace(size, throttle.end_step());
+      if (i >= 0) seen.emplace(begun.size, throttle.pause_after(begun));
     }
     return seen;
   };
   using ::testing::Pair;
-  EXPECT_THAT(under_load(25, milliseconds(10)), ElementsAre(Pair(32U, milliseconds(15))));
-  EXPECT_THAT(under_load(3000, milliseconds(10)), ElementsAre(Pair(16U, milliseconds(30))));
+  EXPECT_THAT(under_load(25, milliseconds(10)), ElementsAre(Pair(32U, milliseconds(35))));
+  EXPECT_THAT(under_load(3000, milliseconds(10)), ElementsAre(Pair(16U, milliseconds(70))));
   EXPECT_THAT(under_load(3000, milliseconds(9000)), ElementsAre(Pair(16U, milliseconds(1000))));
   EXPECT_THAT(under_load(0, milliseconds(10)), ElementsAre(Pair(512U, milliseconds(0))));
 }
