@@ -12,6 +12,8 @@
 #include "http/caching.h"
 #include "http/errors.h"
 #include "http/forwarded.h"
+#include "http/request_info.h"
+#include "http/seat_tuning.h"
 #include "src/base/log.h"
 #include "src/net/certificates.h"
 #include "src/net/local_peer.h"
@@ -77,7 +79,7 @@ metrics::Counter& handshakes(const char* session) {
   return metrics::counter("kraken_tls_handshakes_total", "Completed TLS handshakes of incoming HTTP connections", {{"session", session}});
 }
 
-/// Probes, monitoring, other nodes' requests and the rest of an upload never wait.
+/// Probes, monitoring, other nodes' requests and the rest of an upload never wait for a turn of the loop.
 bool is_new_work(const Need& need) {
   using enum Need::Who;
   return !need.goes_on && need.who != kAnybody && need.who != kMonitor && need.who != kNode;
@@ -159,6 +161,9 @@ Connection::Connection(Core& core, Set& set, net::Socket socket, bool refused)
     way_.is_from_this_host = net::is_from_this_host(wire_.socket);
     if (way_.is_from_this_host) way_.account = net::peer_account(wire_.socket);
   }
+  wire_.watchdog.on_wait = [this] {
+    if (seat_) seat_->give_up();
+  };
   set_.push_back(*this);
   core_.probe.connection_opened();
 }
@@ -184,16 +189,35 @@ Duration Connection::patience() const {
   return refused_ ? kRefusedRequest : fresh_ && stopping ? kFirstRequest : core_.limits.idle_timeout;
 }
 
-/// kOverloaded: the wait was longer than the limit, or than the client would wait.
 net::Task<void> Connection::wait_for_turn() {
   const MonotonicTime began = net::steady_now();
-  KR_CO_CHECK(co_await queue_.wait(user()));
+  KR_CO_CHECK(co_await queue_.wait(fresh_ ? remote_address_ : std::string(user_of(head_))));
+  co_return end_wait(began);
+}
+
+void Connection::claim_seat() {
+  if (core_.limits.seats == nullptr) return;
+  if (const auto kind = Seats::kind_of(head_)) seat_.emplace(*core_.limits.seats, head_, *kind);
+}
+
+/// A transfer that has begun is never refused. If it has waited for too long, it takes its next step without a seat.
+net::Task<void> Connection::wait_for_seat() {
+  const MonotonicTime began = net::steady_now();
+  const auto seated = co_await seat_->wait(core_.limits.queue_timeout);
+  if (!seated && seated.error().code == Code::kCancelled) co_return seated;
+  if (!reading_ && !answer_.started && head_.route.action != Action::kContinueUpload) co_return end_wait(began);
+  core_.probe.queued(net::steady_now() - began);
+  co_return Result<>{};
+}
+
+/// kOverloaded: the wait has reached the limit, or was longer than the client would wait.
+Result<> Connection::end_wait(MonotonicTime began) {
   const Duration waited = net::steady_now() - began;
   core_.probe.queued(waited);
   const std::chrono::milliseconds timeout(leading_number(head_.headers.first(kTimeoutHeader)));
   const bool has_left = (timeout.count() > 0 && waited > timeout) || (waited > kFirstRequest && wire_.stream.pending() == net::Stream::Pending::kEnd);
-  if (has_left || waited > core_.limits.queue_timeout) co_return fail(Code::kOverloaded, "the server is overloaded; retry later");
-  co_return Result<>{};
+  if (has_left || waited >= core_.limits.queue_timeout) return fail(Code::kOverloaded, "the server is overloaded; retry later");
+  return {};
 }
 
 /// A port that has a certificate takes TLS and plain HTTP; the first byte is of the one or the other.
@@ -214,7 +238,7 @@ net::Task<void> Connection::find_out_language() {
     co_return Result<>{};
   }
   wire_.watchdog.disarm();
-  if (!queue_.try_enter({})) KR_CO_CHECK(co_await wait_for_turn());
+  if (!queue_.try_enter()) KR_CO_CHECK(co_await wait_for_turn());
   wire_.watchdog.arm(core_.limits.header_timeout);
   auto secured = co_await wire_.stream.secure(*tls, &wire_.watchdog);
   if (!secured) {
@@ -383,6 +407,7 @@ net::Task<void> Connection::serve() {
     }
     const auto began = net::steady_now();
     auto handled = co_await handle();
+    seat_.reset();
     buffered_.release();
     const auto took = net::steady_now() - began;
     core_.probe.request_done(head_.method, answer_.status, took);
@@ -457,7 +482,10 @@ net::Task<void> Connection::respond(Router::Match match) {
   for (const Rule& rule : core_.rules) {
     if (!rule.decide) {
       end_.was_authorized = true;
-      if (match.handler != nullptr && is_new_work(match.route.need) && !queue_.try_enter(user())) KR_CO_CHECK(co_await wait_for_turn());
+      if (match.handler == nullptr) continue;
+      claim_seat();
+      if (!has_seat(0)) KR_CO_CHECK(co_await wait_for_seat());
+      if (is_new_work(match.route.need) && !queue_.try_enter()) KR_CO_CHECK(co_await wait_for_turn());
     } else if (rule.applies(head_)) {
       KR_CO_TRY(Refusal refusal, co_await rule.decide(head_));
       if (refusal) co_return co_await reply(refusal->status, std::move(refusal->headers), std::move(refusal->body));
@@ -585,6 +613,8 @@ net::Task<std::size_t> Connection::read(std::span<char> into) {
   }
   auto n = co_await read_body(wire_, *parser_, body_, into);
   if (!n) body_error_ = n.error();
+  // The bytes have been consumed, so a cancellation is left to the handler's next wait.
+  if (n && !has_seat(*n)) (void)co_await wait_for_seat();
   co_return n;
 }
 
@@ -703,6 +733,7 @@ net::Task<void> Connection::start(int status, Headers headers, std::optional<std
 net::Task<void> Connection::write(std::string_view bytes) {
   if (!answer_.started || answer_.finished) co_return fail(Code::kInternal, "cannot write: no response is in progress");
   if (answer_.no_body || bytes.empty()) co_return Result<>{};
+  if (!has_seat(bytes.size())) KR_CO_CHECK(co_await wait_for_seat());
   net::Pieces pieces;
   if (answer_.framing == Framing::kChunked) {
     wire_.out.clear();
@@ -738,9 +769,14 @@ net::Task<void> Connection::write_file(int fd, std::uint64_t offset, std::uint64
     const net::Pieces head{.first = wire_.out, .more = true};
     KR_CO_CHECK(sent(co_await net::write_all(wire_.stream, head, &wire_.watchdog)));
   }
-  if (auto copied = co_await net::send_file(wire_.stream, core_.pool, fd, offset, length, &wire_.watchdog); !copied) {
-    const bool is_of_socket = copied.error().code == Code::kClosed || copied.error().code == Code::kDeadlineExceeded;
-    co_return is_of_socket ? sent(std::move(copied)) : copied;
+  for (const std::uint64_t end = offset + length; offset < end;) {
+    const std::uint64_t step = seat_ && seat_->is_counted() ? std::min(end - offset, seating::kTurnBytes) : end - offset;
+    if (!has_seat(step)) KR_CO_CHECK(co_await wait_for_seat());
+    if (auto copied = co_await net::send_file(wire_.stream, core_.pool, fd, offset, step, &wire_.watchdog); !copied) {
+      const bool is_of_socket = copied.error().code == Code::kClosed || copied.error().code == Code::kDeadlineExceeded;
+      co_return is_of_socket ? sent(std::move(copied)) : copied;
+    }
+    offset += step;
   }
   if (answer_.framing == Framing::kChunked)
     KR_CO_CHECK(sent(co_await net::write_all(wire_.stream, "\r\n", &wire_.watchdog)));

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "http/client_outcomes.h"
+#include "http/seats.h"
 #include "http/server.h"
 #include "http/wire.h"
 #include "http/work_queue.h"
@@ -109,8 +110,11 @@ class Connection final : public Exchange, public boost::intrusive::list_base_hoo
 
   net::Task<void> find_out_language();
   Duration patience() const;
-  const std::string& user() const { return head_.subject.name.empty() ? remote_address_ : head_.subject.name; }
   net::Task<void> wait_for_turn();
+  void claim_seat();
+  bool has_seat(std::uint64_t bytes) { return !seat_ || seat_->try_take(bytes); }
+  net::Task<void> wait_for_seat();
+  Result<> end_wait(MonotonicTime began);
   net::Task<void> read_head();
   Result<> parse_buffered(std::size_t& header_bytes);
   Result<> check_head();
@@ -138,6 +142,7 @@ class Connection final : public Exchange, public boost::intrusive::list_base_hoo
   Wire wire_;
   WorkQueue& queue_ = WorkQueue::of(wire_.socket.get_executor());
   RequestHead head_;
+  std::optional<Seat> seat_;  // from the request's authorization to the end of its response
   std::optional<MessageParser<true>> parser_;
   Body body_;
   AnswerState answer_;

@@ -7,6 +7,17 @@ std::string bounded_field(std::string_view text) { return std::string(text.subst
 
 }  // namespace
 
+bool is_sent_by_node(const Operation& head) {
+  if (head.is_from_node || head.route.action == Action::kCoordinate) return true;
+  return head.subject.kind == Subject::Kind::kUnchecked && head.headers.has(kUserHeader);
+}
+
+std::string_view user_of(const Operation& head) {
+  const std::string_view named = is_sent_by_node(head) ? head.headers.first(kUserHeader) : std::string_view();
+  if (!named.empty()) return named;
+  return head.subject.name.empty() ? head.remote_address : head.subject.name;
+}
+
 std::string actor_of(const Operation& head) {
   const auto& [kind, name] = head.subject;
   return bounded_field(kind == Subject::Kind::kUser ? name.substr(name.find(':') + 1) : name);

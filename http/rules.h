@@ -22,8 +22,8 @@ struct Rule {
   /// May complete the operation for the rules that follow.
   std::function<net::Task<Refusal>(Operation&)> decide;
 
-  /// The place in the list where a request counts as authorized, and waits if the server is busy (work_queue.h). The
-  /// default is the end.
+  /// The place in the list where a request counts as authorized, and waits if the server is busy (seats.h,
+  /// work_queue.h). The default is the end.
   static Rule wait_for_turn() { return {}; }
 };
 using Rules = std::vector<Rule>;

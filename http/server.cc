@@ -29,7 +29,7 @@ constexpr Duration kRoomPause = std::chrono::milliseconds(10);
 
 }  // namespace
 
-Limits limits_of(const config::Http& config) {
+Limits limits_of(const config::Http& config, Seats* seats) {
   rlimit files{};
   const std::size_t descriptors = ::getrlimit(RLIMIT_NOFILE, &files) == 0 ? files.rlim_cur : SIZE_MAX;
   return {.header_bytes = config.header_bytes,
@@ -39,7 +39,8 @@ Limits limits_of(const config::Http& config) {
           .refusals_max = std::clamp<std::size_t>(descriptors / 32, 1, Limits().refusals_max),
           .bodies = std::make_shared<BodyBudget>(config.buffered_bytes),
           .descriptors = std::make_shared<ConnectionBudget>(descriptors / 2, descriptors / 32),
-          .trusted_proxies = config::HostList::parse(config.trusted_proxies).value()};
+          .trusted_proxies = config::HostList::parse(config.trusted_proxies).value(),
+          .seats = seats};
 }
 
 struct Server::Impl {

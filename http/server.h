@@ -34,6 +34,8 @@ class Loops;
 
 namespace kraken::http {
 
+class Seats;
+
 /// How the error of a handler, a rule or the router becomes an answer, usually by the route's API.
 /// See http/errors.h for `plain_error`.
 using ErrorWriter = std::function<Answer(const Operation&, const Error&)>;
@@ -49,7 +51,7 @@ struct Limits {
   std::size_t header_bytes = 16 * 1024;           // of a request's head; beyond: 431
   Duration header_timeout = std::chrono::seconds(10);  // from its first byte to its end; beyond: 408
   Duration idle_timeout = std::chrono::seconds(60);    // between requests
-  Duration queue_timeout = std::chrono::seconds(20);   // of new work (work_queue.h); beyond: 429
+  Duration queue_timeout = std::chrono::seconds(20);   // of new work (seats.h, work_queue.h); beyond: 429
   // A body may flow as slowly as this, either way, and besides keep us waiting for `rate_window`: a client that unpacks pauses.
   std::uint64_t body_bytes_per_second_min = 1024;
   Duration rate_window = std::chrono::seconds(90);
@@ -61,10 +63,11 @@ struct Limits {
   std::shared_ptr<BodyBudget> bodies = std::make_shared<BodyBudget>(64u << 20);  // shared by copies; beyond: 429
   std::shared_ptr<ConnectionBudget> descriptors = std::make_shared<ConnectionBudget>();  // shared by copies
   config::HostList trusted_proxies = {};
+  Seats* seats = nullptr;  // outlive the server; null: no request needs one
 };
 
 /// REQUIRES: the configuration was checked.
-Limits limits_of(const config::Http& config);
+Limits limits_of(const config::Http& config, Seats* seats = nullptr);
 
 class ClientOutcomes;
 

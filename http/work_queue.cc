@@ -3,15 +3,13 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/query.hpp>
 
-#include "src/net/deadline.h"
 #include "src/net/timer.h"
 
 namespace kraken::http {
 namespace {
 
 constexpr Duration kSliceMin = std::chrono::microseconds(500);
-constexpr int kRunningShare = 8;                            // times that of new work, which therefore never starves
-constexpr Duration kStall = std::chrono::milliseconds(70);  // a CPU quota is renewed every 100 ms
+constexpr int kRunningShare = 8;  // times that of new work, which therefore never starves
 constexpr Duration kLongWait = std::chrono::milliseconds(500);
 constexpr Duration kOverloadLasts = std::chrono::seconds(6);  // as long as the timeouts that it may trigger
 
@@ -23,10 +21,9 @@ WorkQueue& WorkQueue::of(const net::Executor& loop) {
   return queue;
 }
 
-bool WorkQueue::try_enter(const std::string& user) {
+bool WorkQueue::try_enter() {
   const MonotonicTime now = net::steady_now();
-  const bool waits = !order_.empty() || now - turn_began_.value_or(now) >= kSliceMin || floods_.holds(user, now);
-  floods_.arrived(user, waits, now);
+  const bool waits = !order_.empty() || now - turn_began_.value_or(now) >= kSliceMin;
   if (!turn_began_) begin_turn();
   return !waits;
 }
@@ -57,23 +54,11 @@ void WorkQueue::begin_turn() {
 void WorkQueue::end_turn() {
   const MonotonicTime now = net::steady_now();
   const Duration length = now - turn_began_.value_or(now);
-  if (length >= kStall) floods_.stalled(now);
   const MonotonicTime until = now + std::max(kSliceMin, length / kRunningShare);
-  const auto find_next = [&] {
-    return std::ranges::find_if(order_, [&](auto line) { return !floods_.holds(line->first, now); });
-  };
-  auto next = find_next();
-  if (next == order_.end()) {
-    turn_began_.reset();
-    if (order_.empty() || std::exchange(has_timer_, true)) return;
-    return net::later(loop_, kStall, [this] {
-      has_timer_ = false;
-      if (!turn_began_) begin_turn();
-    });
-  }
+  if (order_.empty()) return turn_began_.reset();
   do {
-    const auto line = *next;
-    order_.erase(next);
+    const auto line = order_.front();
+    order_.pop_front();
     Waiter resume = std::move(line->second.front());
     line->second.pop_front();
     if (line->second.empty()) {
@@ -82,8 +67,7 @@ void WorkQueue::end_turn() {
       order_.push_back(line);
     }
     resume();
-    next = find_next();
-  } while (next != order_.end() && net::steady_now() < until);
+  } while (!order_.empty() && net::steady_now() < until);
   begin_turn();
 }
 

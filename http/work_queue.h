@@ -9,7 +9,6 @@
 #include <functional>
 #include <map>
 
-#include "http/flood_guard.h"
 #include "src/net/task.h"
 
 namespace kraken::http {
@@ -20,9 +19,9 @@ class WorkQueue final : public boost::asio::execution_context::service {
   explicit WorkQueue(boost::asio::execution_context& context) : service(context) {}
   static WorkQueue& of(const net::Executor& loop);
 
-  /// False: the work has to `wait`. Handshakes have no user.
-  bool try_enter(const std::string& user);
-  /// Cannot be cancelled, because every line keeps moving.
+  /// False: the work has to `wait`.
+  bool try_enter();
+  /// Cannot be cancelled, because every line keeps moving. Handshakes have no user.
   net::Task<void> wait(std::string user);
   /// Whether work has recently waited for long.
   bool is_overloaded() const;
@@ -41,8 +40,6 @@ class WorkQueue final : public boost::asio::execution_context::service {
   net::Executor loop_;
   std::optional<MonotonicTime> turn_began_;  // none: the loop is idle
   MonotonicTime overloaded_until_{};
-  static inline FloodGuard floods_;  // of all loops
-  bool has_timer_ = false;
   Lines lines_;
   std::deque<Lines::iterator> order_;
 };

@@ -23,6 +23,7 @@ HOSTS = 16
 LAYERS = (300_000, 20_000)
 BURST_SECONDS = 20  # of work at the nodes' capacity
 FLOOD_CONNECTIONS = 48
+FLOOD_ALONE_SECONDS = 8
 AGENT_PORT = 16000
 
 Pull = Callable[[], float]
@@ -139,8 +140,15 @@ def flood(context: Context) -> Iterator[Figure]:
                 stack.callback(sender.kill)
                 wait_for(partial(lambda count, least: count() > least, served, enough), 60, "the flood is served", 0.5)
                 stack.enter_context(cpu_limit(site.nodes, NODE_CORES))
+                before, began = served(), time.monotonic()
                 beside = latencies(samples.pop())
+                rate = (served() - before) / (time.monotonic() - began)
+                time.sleep(FLOOD_ALONE_SECONDS)  # until the nodes have forgotten the pulls
+                before, began = served(), time.monotonic()
+                time.sleep(FLOOD_ALONE_SECONDS)
+                alone = (served() - before) / (time.monotonic() - began)
             yield Figure(f"small pull beside a flood of {kind}", "ms", beside, idle, peer="idle", target=3, at_most=True, summary=statistics.mean)
+            yield Figure(f"rate of the flood of {kind} beside the pulls", "1/s", [rate], [alone], peer="alone", target=0.5)
 
 
 def requests(context: Context) -> Iterator[Figure]:

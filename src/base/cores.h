@@ -8,11 +8,18 @@
 
 namespace kraken {
 
-/// By the affinity mask and the cgroup's CPU quota. At least one.
+struct CpuLimit {
+  double cores = 1;
+  bool is_quota = false;  // the kernel stops the process whenever it has used them up
+};
+
+/// The lower of the affinity mask and the cgroup's CPU quota.
+CpuLimit cpu_limit();
+/// That limit, rounded up.
 std::size_t allowed_cores();
 
-/// The lowest CPU quota of a process's cgroup and its ancestors, rounded up to whole cores. `membership` is the content
+/// The lowest CPU quota of a process's cgroup and its ancestors, in cores. `membership` is the content
 /// of /proc/self/cgroup, and `mount` is /sys/fs/cgroup.
-std::optional<std::size_t> cgroup_cores(const std::string& membership, const std::filesystem::path& mount);
+std::optional<double> cgroup_cores(const std::string& membership, const std::filesystem::path& mount);
 
 }  // namespace kraken

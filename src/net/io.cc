@@ -126,6 +126,7 @@ void Watchdog::disarm() {
 }
 
 void Watchdog::wait_begins() {
+  if (on_wait) on_wait();
   if (within_ == Duration::zero()) return;
   wait_began_ = steady_now();
   set_deadline(wait_began_ + (within_ - waited_));
@@ -300,7 +301,7 @@ Task<void> send_file(Socket& socket, FilePool& pool, int fd, std::uint64_t offse
       sent = send_once(out, fd, offset, std::min(length, probed_until - offset));
     } else {
       auto job = [out, fd, offset, length]() -> Result<Sent> { return send_once(out, fd, offset, length); };
-      auto ran = co_await pool.run(job);
+      auto ran = co_await pool.run(job, Lane::kRead);
       if (!ran && ran.error().code == Code::kOverloaded && ++refusals < kPoolRefusalsMax) {
         // A file that is being sent can wait for its turn; giving up would cut off an answer that has begun.
         KR_CO_CHECK(co_await sleep_for(kPoolPause));

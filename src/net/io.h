@@ -4,6 +4,7 @@
 #include <boost/asio/buffer.hpp>
 
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string_view>
 
@@ -34,6 +35,9 @@ class Watchdog {
   // For those who wait on the socket without the functions below.
   void wait_begins();
   void wait_ends(std::size_t bytes_moved);
+
+  /// Unless null, it is called before each wait for the other side.
+  std::function<void()> on_wait;
 
  private:
   friend class WatchdogService;

@@ -4,6 +4,8 @@
 
 #include "config/shared_secret.h"
 #include "src/base/human.h"
+#include "src/base/vitals.h"
+#include "src/node/blobs/upkeep/disk.h"
 #include "src/node/health/monitor.h"
 #include "src/registry/oci/answers.h"
 
@@ -54,6 +56,14 @@ Result<> Servers::open() {
   return {};
 }
 
+/// While the node is short of CPU, deletion yields to all clients as it does to pushes.
+http::Seats::Deps Servers::seat_deps() {
+  using Seconds = std::chrono::duration<double>;
+  return {.cpu_used = [] { return std::chrono::duration_cast<Duration>(Seconds(vitals::cpu_seconds())); },
+          .cpu_limit = cpu_limit,
+          .on_held = [this](MonotonicTime since) { storage_.blobs->disk.note_push(since); }};
+}
+
 admin::Fleet Servers::own_agents() const {
   admin::Fleet fleet;
   for (const tracker::Agents::Agent& agent : swarm_.agents.list())
@@ -85,6 +95,7 @@ Result<> Servers::start() {
   joining_->add_workers(*runtime_.watching);
   runtime_.watching->add(health_.watch_metadata());
   runtime_.watching->add(rates_.watch());
+  runtime_.watching->add(seats_.worker(*runtime_.pool));
   return {};
 }
 

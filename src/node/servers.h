@@ -7,6 +7,7 @@
 
 #include "http/client_outcomes.h"
 #include "http/own_names.h"
+#include "http/seats.h"
 #include "http/server.h"
 #include "src/node/access/founding/exchange.h"
 #include "src/node/access/joining.h"
@@ -45,6 +46,7 @@ class Servers {
   const admin::StatusDeps& status() const { return status_; }
 
  private:
+  http::Seats::Deps seat_deps();
   void make_servers();
   admin::Fleet own_agents() const;
   void list_names(const config::NodeConfig& config);
@@ -64,7 +66,8 @@ class Servers {
   Health& health_;
   const config::NodeConfig& config_ = runtime_.config;
   http::OwnNames names_{*runtime_.certificates, {config_.node.host}};
-  const http::Limits http_limits_ = http::limits_of(config_.http);  // one body budget for all ports
+  http::Seats seats_{seat_deps()};
+  const http::Limits http_limits_ = http::limits_of(config_.http, &seats_);  // one body budget for all ports
   mutable std::mutex install_mutex_;
   config::NodeConfig::Install install_ = config_.install;
   std::unique_ptr<access::Joining> joining_;

@@ -331,6 +331,7 @@ net::Task<http::Refusal> Gate::judge(Operation& operation, Source source) {
   auto current = policy();
   Caller caller = authenticator_.by_certificate(operation.way);
   const bool by_node = caller.subject.starts_with("node:");
+  operation.is_from_node = by_node;
   if (by_node && operation.headers.has(kSubjectHeader)) {  // forwarded: the first node has authorized and audited it
     if (is_for_client(operation)) restrict_to(operation, {current, &current->rules}, read_caller(operation));
     co_return std::nullopt;

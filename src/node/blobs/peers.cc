@@ -1,5 +1,6 @@
 #include "src/node/blobs/peers.h"
 
+#include "http/request_info.h"
 #include "src/node/blobs/receiving/spans.h"
 #include "src/node/blobs/receiving/uploads.h"
 
@@ -48,6 +49,7 @@ Result<StoreId> store_of(const http::ClientResponse& response, const std::string
 net::Task<StoreId> Peers::call(std::string label, api::Call<api::FromStore> request, Body body) const {
   const std::size_t bytes_max = request.limits.response_bytes;
   api::write_headers(head_of(body), request.headers);
+  if (!body.user.empty()) request.headers.set(http::kUserHeader, body.user);
   KR_CO_TRY(auto response, co_await nodes_.send(label, std::move(request), to_send(std::move(body))));
   KR_CO_CHECK(co_await response.read_all(bytes_max));  // which keeps the connection
   co_return store_of(response, label);

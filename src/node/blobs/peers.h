@@ -31,6 +31,7 @@ struct Body {
   /// Sent with the bytes, unless null.
   std::shared_ptr<const Midstates> midstates{};
   bool is_fetched = false;  // from a backend, so it may use a part of the reserve
+  std::string user{};       // whom the other node charges for the call; empty: this node
 };
 
 struct Held {

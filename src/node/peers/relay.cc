@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "http/forwarded.h"
+#include "http/request_info.h"
 #include "http/url.h"
 #include "src/base/assert.h"
 
@@ -41,6 +42,7 @@ net::Task<void> send_on(http::Exchange& exchange, http::Client& client, ring::Ad
   request.headers.remove("Authorization");  // decided here: passwords and tokens go no further
   request.headers.remove("Origin");         // it belongs with the client's Host
   request.headers.set(header, "1");
+  request.headers.set(http::kUserHeader, std::string(http::user_of(head)));
   request.timeout = std::chrono::minutes(15);  // a commit of a large blob places it first
   if (head.has_body()) {
     request.body = http::BodySource{.read = [&exchange](std::span<char> into) { return exchange.read(into); },

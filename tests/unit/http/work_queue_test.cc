@@ -32,28 +32,6 @@ TEST(WorkQueue, RunningWorkGoesFirstAndUsersTakeTurns) {
   EXPECT_EQ(net::block_on(loop.executor(), order_of("aaaabbc")).value(), "a.b.c.a.b.a.a.");
 }
 
-/// For how many of 400 ticks the first of `busy` is held, while they queue requests and alice sends one per tick.
-int held_ticks(std::string_view busy, bool stalls, bool has_alice) {
-  FloodGuard guard;
-  int held = 0;
-  for (int tick = 0; tick < 400; ++tick) {
-    const MonotonicTime now = std::chrono::hours(1) + tick * std::chrono::milliseconds(100);
-    if (stalls) guard.stalled(now);
-    for (std::size_t i = 0; i < 30; ++i) guard.arrived({busy[i % busy.size()]}, true, now);
-    guard.arrived(has_alice ? "alice" : "", true, now);
-    EXPECT_FALSE(guard.holds("alice", now));
-    held += guard.holds({busy.front()}, now) ? 1 : 0;
-  }
-  return held;
-}
-
-TEST(FloodGuard, AFloodYieldsHalfTheTimeAndOnlyToOthersWhoLackCpuTime) {
-  EXPECT_EQ(held_ticks("b", true, true), 200);
-  EXPECT_EQ(held_ticks("b", true, false), 0);
-  EXPECT_EQ(held_ticks("b", false, true), 0);
-  EXPECT_EQ(held_ticks("bcd", true, true), 0);
-}
-
 TEST(BodyBudget, AUserGetsHalfAndAClusterWithoutUsersAll) {
   BodyBudget budget(64 << 20);
   std::deque<BodyBudget::Lease> leases;

@@ -19,8 +19,8 @@ TEST(Cores, TheLowestQuotaUpToTheRootCounts) {
   EXPECT_EQ(cgroup_cores("0::/pod/agent\n", mount.path()), std::nullopt);
   write("pod/cpu.max", "250000 100000\n");
   write("cpu.max", "800000 100000\n");
-  EXPECT_EQ(cgroup_cores("0::/pod/agent\n", mount.path()), 3U);
-  EXPECT_EQ(cgroup_cores("0::/\n", mount.path()), 8U);
+  EXPECT_EQ(cgroup_cores("0::/pod/agent\n", mount.path()), 2.5);
+  EXPECT_EQ(cgroup_cores("0::/\n", mount.path()), 8.0);
 
   // In a container, cgroup v1 names the host's path but mounts only the container's group.
   const std::string version_1 = "5:cpuset:/other\n4:cpu,cpuacct:/docker/1\n";
@@ -28,7 +28,7 @@ TEST(Cores, TheLowestQuotaUpToTheRootCounts) {
   write("cpu,cpuacct/cpu.cfs_quota_us", "-1\n");
   EXPECT_EQ(cgroup_cores(version_1, mount.path()), std::nullopt);
   write("cpu,cpuacct/cpu.cfs_quota_us", "10000\n");
-  EXPECT_EQ(cgroup_cores(version_1, mount.path()), 1U);
+  EXPECT_EQ(cgroup_cores(version_1, mount.path()), 0.1);
 }
 
 }  // namespace
