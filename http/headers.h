@@ -96,6 +96,7 @@ struct Operation {
   Mirror mirror = Mirror::kNone;  // what the client's registry is; for an upstream, `repository` is its name here
   std::optional<Digest> content;  // of an `object` that is a SHA-512
   Subject subject;
+  bool is_from_node = false;     // which acts for itself, or for `subject`
   bool prepares_delete = false;  // reads a manifest with a token that was requested for deleting it
   bool has_push_token = false;   // its token was requested for pushing to the repository
   std::function<bool(Verb, std::string_view repository)> permits = nullptr;  // null: the caller is not restricted

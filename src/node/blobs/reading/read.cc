@@ -31,7 +31,7 @@ class LocalFile final : public content::Source {
         store.note_read(*file_);
       }
       return bytes == 0 ? Result<>() : store.verify(*file_, known_->metainfo, rest_.offset, bytes);
-    });
+    }, net::Lane::kRead);
     if (good) checked_ = bytes;
     if (!good && good.error().code == Code::kCorrupt) replicas_.damaged(known_->metainfo.digest);
     co_return good;

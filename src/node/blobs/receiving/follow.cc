@@ -70,6 +70,7 @@ net::Task<void> Uploads::send_growing(std::shared_ptr<Session> session, std::sha
             .grown = [session](std::uint64_t sent) { return until_received(session, sent + 1); },
             .midstates = midstates_to_send(*session->upload),
             .is_fetched = session->hints.reserve == blob::Reserve::kHalf};
+  body.user = session->hints.user;
   Result<> staged =
       fail(Code::kOverloaded, "too many replicas are being streamed during uploads (limit {})", kFollowingMax);
   if (++following_ <= kFollowingMax)

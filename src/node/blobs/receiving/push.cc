@@ -317,12 +317,13 @@ net::Task<StoreId> Uploads::place_remotely(std::string label, std::shared_ptr<Se
       if (!waited && waited.error().code == Code::kCancelled) co_return std::unexpected(std::move(waited).error());
     }
     if (!follower->result) break;
-    auto placed = co_await peers_.call(label, api::kBetweenNodes.place({follower->transfer, digest}));
+    auto placed = co_await peers_.call(label, api::kBetweenNodes.place({follower->transfer, digest}), {.user = session->hints.user});
     if (placed) co_return placed;
     follower->is_needed = false;
     break;  // it may have lost the bytes by a restart: once more, from here
   }
   Body body{.bytes = upload->bytes(), .fd = upload->fd(), .midstates = midstates_to_send(*upload), .is_fetched = session->hints.reserve == blob::Reserve::kHalf};
+  body.user = session->hints.user;
   co_return co_await peers_.call(label, api::kBetweenNodes.put({digest, new_name()}), std::move(body));
 }
 
