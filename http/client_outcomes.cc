@@ -2,6 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "src/base/json.h"
+
 namespace kraken::http {
 namespace {
 
@@ -14,7 +16,7 @@ metrics::Counter& client_requests(const char* operation, const char* result) {
 /// The message of an OCI error, or the first line of any other text.
 std::string error_message(const std::string& body) {
   static const nlohmann::json::json_pointer kMessage("/errors/0/message");
-  const auto json = nlohmann::json::parse(body, nullptr, false);
+  const auto json = json_or_null(body);
   if (json.contains(kMessage) && json.at(kMessage).is_string()) return json.at(kMessage);
   return body.substr(0, body.find('\n'));
 }

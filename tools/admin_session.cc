@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "src/base/human.h"
+#include "src/base/json.h"
 #include "tools/credentials.h"
 
 namespace kraken::tools {
@@ -78,7 +79,7 @@ Error AdminSession::with_remedy(Error error, const http::Answer& answer) const {
 std::string AdminSession::document_text(std::string_view schema, const std::string& message, int indent) const {
   nlohmann::ordered_json out{{"schema", fmt::format("kraken.{}/1", schema)},
                              {"asked", {{"node", node.host}, {"at", to_rfc3339(system_clock().wall())}}}};
-  out.update(nlohmann::ordered_json::parse(message));
+  if (const auto parts = json_or_null<nlohmann::ordered_json>(message); parts.is_object()) out.update(parts);
   if (!out.contains("problems")) out["problems"] = nlohmann::ordered_json::array();
   return out.dump(indent);
 }

@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "src/base/backoff.h"
+#include "src/base/json.h"
 #include "src/base/rng.h"
 
 namespace kraken::tools {
@@ -58,7 +59,7 @@ struct JobStream {
   }
 
   void take_line(const std::string& text) {
-    const auto line = nlohmann::ordered_json::parse(text, nullptr, false);
+    const auto line = json_or_null<nlohmann::ordered_json>(text);
     if (text.empty()) {
       can_resume = true;
     } else if (!line.is_object()) {

@@ -25,9 +25,10 @@ bool is_recoverable(Code code) {
 }
 
 bool names_its_type(const std::string& manifest) {
-  const auto json = parse_manifest_json(manifest).value_or(nullptr);
-  const auto type = json.find("mediaType");
-  return type != json.end() && type->is_string() && !type->get_ref<const std::string&>().empty();
+  const auto json = parse_manifest_json(manifest);
+  if (!json) return false;
+  const auto type = json->find("mediaType");
+  return type != json->end() && type->is_string() && !type->get_ref<const std::string&>().empty();
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "http/headers.h"
+#include "src/base/json.h"
 
 namespace kraken::agent {
 
@@ -80,7 +81,7 @@ class Fields {
 }  // namespace
 
 Result<config::Scheduler> parse_scheduler_config(std::string_view json) {
-  const nlohmann::json document = nlohmann::json::parse(json, nullptr, false);
+  const nlohmann::json document = json_or_null(json);
   if (!document.is_object()) return fail(Code::kInvalidArgument, "decode body: not a JSON object");
   config::Scheduler made;
   Result<> outcome;

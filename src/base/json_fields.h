@@ -5,16 +5,14 @@
 #include <stdexcept>
 
 #include "src/base/human.h"
+#include "src/base/json.h"
 #include "src/base/message.h"
 
 namespace kraken::json_fields {
 
 using Json = nlohmann::ordered_json;
 
-/// Takes linear time, which Json::parse does not for an object with many keys. kProtocol if the text is not JSON, or
-/// so deeply nested that a copy or dump would overflow the stack.
-Result<Json> parse_document(std::string_view text);
-/// The last member with that key, or null. REQUIRES: an object.
+/// Null if there is none. REQUIRES: an object.
 const Json* find_member(const Json& object, std::string_view key);
 
 template <class T>
@@ -28,7 +26,7 @@ Json encode(const T& value) {
   if constexpr (Plain<T> || std::is_same_v<T, std::pair<double, std::uint64_t>>) {
     return value;
   } else if constexpr (std::is_same_v<T, RawJson>) {
-    return Json::parse(value.text);
+    return json_or_null<Json>(value.text);
   } else if constexpr (std::is_same_v<T, WallTime>) {
     return to_rfc3339(value);
   } else if constexpr (requires { T::kIsLenient; }) {
@@ -134,8 +132,8 @@ std::string kraken::message_text(const T& message, int indent) {
 }
 
 template <class T>
-kraken::Result<T> kraken::parse_message(std::string_view text) try {
-  KR_TRY(const json_fields::Json json, json_fields::parse_document(text));
+kraken::Result<T> kraken::parse_message(std::string_view text, const JsonLimits& limits) try {
+  KR_TRY(const json_fields::Json json, parse_json<json_fields::Json>(text, limits));
   constexpr bool kMayBeArray = requires(const T& other) { other.wire(); };
   if (!kMayBeArray && !json.is_object()) return fail(Code::kProtocol, "expected a JSON object");
   T message;
@@ -147,6 +145,6 @@ kraken::Result<T> kraken::parse_message(std::string_view text) try {
 
 #define KR_MESSAGE_FUNCTIONS(r, data, T)            \
   template std::string message_text(const T&, int); \
-  template Result<T> parse_message(std::string_view);
+  template Result<T> parse_message(std::string_view, const JsonLimits&);
 /// In namespace kraken.
 #define KR_MESSAGES(...) KR_FOR_EACH(KR_MESSAGE_FUNCTIONS, , __VA_ARGS__)

@@ -16,6 +16,7 @@
 #include <string_view>
 
 #include "src/base/error.h"
+#include "src/base/json_limits.h"
 
 namespace kraken {
 
@@ -40,9 +41,9 @@ struct Lenient {
 
 template <class T>
 std::string message_text(const T& message, int indent = -1);
-/// kProtocol names the key that is missing or has the wrong type.
+/// kProtocol names the key that is missing or has the wrong type. Other errors are those of scan_json (json.h).
 template <class T>
-Result<T> parse_message(std::string_view text);
+Result<T> parse_message(std::string_view text, const JsonLimits& limits = {});
 
 }  // namespace kraken
 

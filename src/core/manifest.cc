@@ -6,7 +6,6 @@
 #include <nlohmann/json.hpp>
 
 #include "src/base/text.h"
-#include "src/core/json_shape.h"
 #include "src/core/manifest_json.h"
 
 namespace kraken {
@@ -14,7 +13,6 @@ namespace {
 
 using nlohmann::json;
 
-constexpr std::size_t kDepthMax = 64;  // copying or printing JSON recurses
 
 std::unexpected<Error> bad(std::string_view why) { return fail(Code::kInvalidArgument, "manifest: {}", why); }
 
@@ -77,9 +75,8 @@ bool Manifest::is_index_type(std::string_view type) { return type == media_type:
 
 Result<Manifest> Manifest::parse(std::string_view body, std::string_view content_type) {
   if (body.size() > kManifestBytesMax) return fail(Code::kTooLarge, "manifest: more than {} bytes", kManifestBytesMax);
-  if (json_shape(body).depth > kDepthMax) return bad(fmt::format("nested more than {} levels deep", kDepthMax));
   const auto parsed = parse_manifest_json(body);
-  if (!parsed) return bad("not JSON");
+  if (!parsed) return bad(parsed.error().detail);
   const json& document = *parsed;
   if (!document.is_object()) return bad("not a JSON object");
   const auto version = document.find("schemaVersion");

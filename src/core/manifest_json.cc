@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
+#include "src/base/json.h"
 #include "src/core/manifest.h"
 
 namespace kraken {
@@ -10,7 +11,7 @@ namespace {
 
 using nlohmann::json;
 
-class ManifestBuilder final : public json::json_sax_t {
+class ManifestBuilder final : public JsonHandler {
  public:
   json take() { return std::move(document_); }
 
@@ -20,7 +21,6 @@ class ManifestBuilder final : public json::json_sax_t {
   bool number_unsigned(number_unsigned_t value) override { return scalar(value); }
   bool number_float(number_float_t value, const string_t& /*text*/) override { return scalar(value); }
   bool string(string_t& value) override { return scalar(value); }
-  bool binary(binary_t& /*value*/) override { return false; }
   bool start_object(std::size_t /*size*/) override { return open(json::value_t::object); }
   bool start_array(std::size_t /*size*/) override { return open(json::value_t::array); }
   bool end_object() override { return close(); }
@@ -28,9 +28,6 @@ class ManifestBuilder final : public json::json_sax_t {
   bool key(string_t& name) override {
     key_ = name;
     return true;
-  }
-  bool parse_error(std::size_t /*position*/, const std::string& /*token*/, const json::exception& /*error*/) override {
-    return false;
   }
 
  private:
@@ -88,10 +85,12 @@ class ManifestBuilder final : public json::json_sax_t {
 
 }  // namespace
 
-std::optional<json> parse_manifest_json(std::string_view body) {
+Result<json> parse_manifest_json(std::string_view body) {
+  // The builder bounds the values, so that a stored manifest with any number of them stays readable.
+  constexpr JsonLimits kLimits{.bytes = kManifestBytesMax, .values = kManifestBytesMax, .depth = 64};
   ManifestBuilder builder;
-  if (!json::sax_parse(body, &builder)) return std::nullopt;
-  return builder.take();
+  KR_CHECK(scan_json(body, kLimits, &builder));
+  return Result<json>(std::in_place, builder.take());
 }
 
 }  // namespace kraken

@@ -1,7 +1,6 @@
 #include "src/core/manifest_labels.h"
 
 #include "src/base/json_fields.h"
-#include "src/core/json_shape.h"
 #include "src/core/manifest_json.h"
 
 namespace kraken {
@@ -14,8 +13,9 @@ std::string Annotations::at(std::string_view key) const {
 }
 
 Result<ManifestLabels> ManifestLabels::read(std::string_view manifest, std::string_view what) {
-  if (json_shape(manifest).values > kManifestValuesMax) return fail(Code::kTooLarge, "the {} is too large", what);
-  auto labels = parse_message<ManifestLabels>(manifest);
+  auto labels = parse_message<ManifestLabels>(manifest, {.values = kManifestValuesMax});
+  if (!labels && labels.error().code == Code::kTooLarge)
+    return fail(Code::kTooLarge, "the {} is too large: {}", what, labels.error().detail);
   if (!labels) return fail(Code::kInvalidArgument, "the {} is not valid JSON", what);
   return labels;
 }

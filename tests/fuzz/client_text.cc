@@ -4,9 +4,9 @@
 #include "http/forwarded.h"
 #include "http/range.h"
 #include "http/url.h"
+#include "src/base/json.h"
 #include "src/base/printable.h"
 #include "src/core/join_token.h"
-#include "src/core/json_shape.h"
 #include "src/core/manifest.h"
 #include "src/core/metainfo.h"
 #include "src/node/tracker/announce.h"
@@ -48,7 +48,7 @@ void check_headers(std::string_view text) {
 }
 
 void check_bodies(std::string_view text) {
-  if (Manifest::parse(text, "")) require(is_json_object(text));
+  if (Manifest::parse(text, "")) require(scan_json(text, {}).has_value());
   if (const auto info = MetaInfo::parse(text)) require(MetaInfo::parse(info->json()).value() == *info);
   if (const auto announce = parse_message<api::Announce>(text)) ignore(tracker::announce_of(*announce));
   ignore(parse_message<api::DigestAnnounce>(text), parse_message<api::Seeds>(text), parse_message<api::Lookup>(text));

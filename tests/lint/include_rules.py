@@ -34,6 +34,10 @@ NOT_SIMULATED = tuple(f"consensus/group/{name}" for name in ("runtime/", "node."
 TOLERATED = {"consensus/group/requests/": "unordered_", "consensus/group/ports/pending.": "<boost/asio"}
 IMPURE = re.compile(r"clock::now|steady_now|\b(?:system|steady|high_resolution)_clock\b|random_device|mt19937|\brand\(|std::thread|std::jthread|std::async|this_thread|\bpthread_|\bgetenv\(|gettimeofday|clock_gettime|<boost/asio|std::unordered_|<unordered_|<sys/socket")
 
+# The library's own readers have no limits of size and depth.
+JSON_READER = "src/base/json.cc"
+UNBOUNDED_JSON = re.compile(r"\b\w*[jJ]son::(?:parse|accept|from_(?:cbor|msgpack|bson|ubjson|bjdata))\b|\bsax_parse\b|\"_json\b|>> *\w*[jJ]son\b *[;)]")
+
 INCLUDE = re.compile(r'^\s*#\s*include\s+(["<][^">]+[">])')
 
 
@@ -98,6 +102,8 @@ def check(root):
                         break
             if re.search(r"\b(steady|system|deadline)_timer\b", code) and folder not in ("tests", "bench"):
                 offences.append(f"{path}:{number}: use net::Timer, which follows a test's manual clock")
+            if UNBOUNDED_JSON.search(code) and path != JSON_READER and folder not in ("tests", "bench"):
+                offences.append(f"{path}:{number}: read JSON with parse_message or src/base/json.h, which have limits")
             tolerated = any(path.startswith(prefix) and word in code for prefix, word in TOLERATED.items())
             pure = path.startswith(tuple(p + "/" for p in PURE)) and not path.startswith(NOT_SIMULATED)
             if pure and not tolerated and IMPURE.search(code):
@@ -156,6 +162,11 @@ def self_test():
         "consensus/raft/c.cc": ("std::jthread thread;\n", "repeatable"),
         "consensus/group/storage/sessions.cc": ("auto now = std::chrono::steady_clock::now();\n", "repeatable"),
         "src/agent/a.cc": ("asio::steady_timer timer(loop);\n", "net::Timer"),
+        "http/b.cc": ("auto tree = nlohmann::json::parse(body);\n", "have limits"),
+        "tools/c.cc": ("auto tree = Json::parse(body, nullptr, false);\n", "have limits"),
+        "tools/d.cc": ("nlohmann::ordered_json::accept(body);\n", "have limits"),
+        "src/core/b.cc": ("Tree::sax_parse(body, &builder);\n", "have limits"),
+        "tools/e.cc": ("stream >> json;\n", "have limits"),
         "http/a.h": ("int x;\n", "#pragma once"),
         "src/node/blobs/a.cc": ('#include "service.h"\n', "repository root"),
     }

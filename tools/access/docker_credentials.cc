@@ -1,6 +1,5 @@
 #include "tools/access/docker_credentials.h"
 
-#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 
@@ -9,16 +8,14 @@
 #include "src/base/json_fields.h"
 #include "src/base/text.h"
 #include "src/core/base64.h"
-#include "src/core/json_text.h"
 #include "src/net/deadline.h"
 #include "src/net/loop.h"
 #include "src/net/program.h"
+#include "tools/access/credential_file.h"
 #include "tools/access/credential_helper.h"
 
 namespace kraken::tools {
 namespace {
-
-using nlohmann::json;
 
 std::vector<std::string> credential_files() {
   std::vector<std::string> files;
@@ -61,50 +58,13 @@ Result<std::string> ask_helper(const std::string& helper, const std::string& ser
   return login->secret.empty() ? std::string() : base64(login->user + ":" + login->secret);
 }
 
-/// Null if the file is absent or blank.
-Result<json> read_credential_file(const std::string& path) {
-  if (std::error_code absent; !std::filesystem::exists(path, absent)) return json();
-  KR_TRY(const std::string text, file::read_all(path, 1 << 20));
-  if (trim(text, " \t\r\n").empty()) return json();
-  try {
-    return json::parse(text);
-  } catch (const json::parse_error& error) {  // its message may quote a password
-    const auto line = 1 + std::ranges::count(std::string_view(text).substr(0, error.byte - 1), '\n');
-    return fail(Code::kInvalidArgument, "{}:{} is not valid JSON; correct or remove the file", path, line);
-  } catch (const json::out_of_range&) {
-    return fail(Code::kInvalidArgument, "{} has a number that is too large; correct or remove the file", path);
-  }
-}
-
-/// How closely a key of "auths" names the repository; 0 if it does not. A URL stands for its host, whatever its path.
-/// Podman also has HOST/PREFIX.
-std::size_t closeness(std::string_view key, const std::string& server, const std::string& repository) {
-  if (client::take_scheme(key) != client::Scheme::kAny) return key.substr(0, key.find('/')) == server ? 1 : 0;
-  if (key.ends_with('/')) key.remove_suffix(1);
-  return fmt::format("{}/{}/", server, repository).starts_with(fmt::format("{}/", key)) ? 1 + key.size() : 0;
-}
-
 /// USER:PASSWORD in base64, or empty.
-Result<std::string> find_in(const json& settings, const std::string& server, const std::string& repository) {
-  if (!settings.is_object()) return std::string();
-  if (const std::string helper = text_at(settings.value("credHelpers", json()), server); !helper.empty())
-    return ask_helper(helper, server);
-  const json logins = settings.value("auths", json());
-  if (!logins.is_object()) return std::string();
-  const json* closest = nullptr;
-  std::size_t best = 0;
-  for (auto entry = logins.begin(); entry != logins.end(); ++entry) {
-    const std::size_t rank = closeness(entry.key(), server, repository);
-    if (rank > best) closest = &entry.value();
-    best = std::max(best, rank);
-  }
-  if (closest == nullptr) return std::string();
-  if (std::string both = text_at(*closest, "auth"); !both.empty()) return both;
-  if (const std::string password = text_at(*closest, "password"); !password.empty())
-    return base64(text_at(*closest, "username") + ":" + password);
-  const std::string store = text_at(settings, "credsStore");
-  if (store.empty()) return std::string();
-  return ask_helper(store, server);
+Result<std::string> find_in(const std::string& path, const std::string& server, const std::string& repository) {
+  if (std::error_code absent; !std::filesystem::exists(path, absent)) return std::string();
+  KR_TRY(const std::string text, file::read_all(path, kCredentialFileBytesMax));
+  KR_TRY(const SavedCredential saved, find_credential(text, path, server, repository));
+  if (saved.helper.empty()) return saved.password;
+  return ask_helper(saved.helper, server);
 }
 
 }  // namespace
@@ -113,10 +73,9 @@ Result<std::optional<Login>> docker_login(const client::Target& registry, const 
   const std::string with_port = config::host_with_port(registry.host, registry.port);
   const std::string server = registry.port == 443 ? registry.host : with_port;
   for (const std::string& path : credential_files()) {
-    KR_TRY(const json settings, read_credential_file(path));
-    KR_TRY(std::string password, find_in(settings, server, repository));
+    KR_TRY(std::string password, find_in(path, server, repository));
     if (password.empty() && server != with_port) {
-      KR_TRY(password, find_in(settings, with_port, repository));
+      KR_TRY(password, find_in(path, with_port, repository));
     }
     if (password.empty()) continue;
     Login login{.host = registry.host, .authorization = "Basic " + password, .ca = {}, .port = registry.port};

@@ -8,6 +8,7 @@
 #include "http/client.h"
 #include "http/url.h"
 #include "src/api/registry.h"
+#include "src/base/json.h"
 #include "src/base/json_fields.h"
 #include "src/base/printable.h"
 #include "src/base/rng.h"
@@ -68,7 +69,7 @@ class Provider {
   net::Task<Json> send(http::ClientRequest request) {
     KR_CO_TRY(auto response, co_await client_.send(std::move(request)));
     KR_CO_TRY(const std::string body, co_await response.read_all(1 << 20));
-    Json json = Json::parse(body, nullptr, false);
+    Json json = json_or_null(body);
     if (!json.is_object() || response.status >= 500)
       co_return fail(Code::kUnavailable, "the provider returned HTTP {} without a valid response", response.status);
     co_return json;
@@ -155,7 +156,7 @@ Result<std::string> exchange(Login& login) {
 }
 
 Result<> sign_on(Login& login, const std::string& settings) {
-  const auto said = Provider::Json::parse(settings, nullptr, false);
+  const auto said = json_or_null(settings);
   const std::string issuer = text_at(said, "issuer");
   login.client_id = text_at(said, "client_id");
   login.client_secret = text_at(said, "client_secret");

@@ -4,6 +4,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "src/base/json.h"
 #include "tools/deploy/goal.h"
 #include "tools/host_config.h"
 #include "tools/run/kubernetes.h"
@@ -16,7 +17,7 @@ namespace {
 Result<nlohmann::json> get_resource(const std::string& group, const std::string& resource) {
   KR_TRY(const Reply reply, call_kubernetes(group, resource));
   if (reply.status == 404) return nlohmann::json();
-  auto object = nlohmann::json::parse(reply.body, nullptr, false);
+  auto object = json_or_null(reply.body);
   if (reply.status != 200 || !object.is_object()) return std::unexpected(error_of(reply, resource));
   return object;
 }

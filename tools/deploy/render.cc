@@ -181,7 +181,7 @@ class Renderer {
       out["tls"]["server"]["key"]["path"] = "/etc/kraken/tls/registry.key";
     }
     if (!is_open()) {
-      out["access"] = json::parse(R"({"enabled": true, "htpasswd": "/etc/kraken/tls/users", "rules": [
+      out["access"] = json_or_null(R"({"enabled": true, "htpasswd": "/etc/kraken/tls/users", "rules": [
           {"repositories": ["**"], "to": ["user:admin"], "may": ["overwrite", "delete", "admin"]},
           {"repositories": ["**"], "to": ["group:agents"], "may": ["pull"]}]})");
     } else if (!is_previous_release(goal_.version)) {

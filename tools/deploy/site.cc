@@ -15,6 +15,7 @@
 #include "config/values.h"
 #include "config/yaml_merge.h"
 #include "src/base/file.h"
+#include "src/base/json.h"
 #include "src/base/text.h"
 #include "tools/client/target.h"
 
@@ -282,7 +283,7 @@ void check_zones(Site& site) {
 /// Whether NODE_CONFIG has a value at this JSON pointer. An invalid file is reported later.
 bool has_own_setting(const Site& site, const std::string& pointer) {
   const std::string text = file::read_all(site.text("NODE_CONFIG"), 1 << 30).value_or("");
-  const auto own = nlohmann::json::parse(config::yaml_as_json(text).value_or("null"));
+  const auto own = json_or_null(config::yaml_as_json(text).value_or("null"));
   const nlohmann::json::json_pointer path(pointer);
   return own.contains(path) && !own.at(path).is_null() && own.at(path) != nlohmann::json("");
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "src/api/admin.h"
+#include "src/base/json.h"
 #include "src/node/offline/inspect_requests.h"
 #include "storage/blob/layout.h"
 #include "storage/kv/rocksdb/open.h"
@@ -14,7 +15,7 @@ namespace {
 
 Result<Json> parse_response(const Result<std::string>& text) {
   if (!text) return std::unexpected(text.error());
-  Json response = Json::parse(*text, nullptr, false);
+  Json response = json_or_null<Json>(*text);
   if (!response.is_object()) return std::unexpected(client::not_a_node());
   return response;
 }

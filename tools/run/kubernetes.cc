@@ -4,6 +4,7 @@
 
 #include "config/values.h"
 #include "src/base/file.h"
+#include "src/base/json.h"
 #include "src/base/json_fields.h"
 #include "src/base/secret.h"
 
@@ -85,7 +86,7 @@ Result<std::vector<std::string>> silent_workers(const std::string& name) {
          call_kubernetes("api/v1",
                          "pods?labelSelector=app.kubernetes.io/name%3Dkraken&fieldSelector=status.phase%3DPending"));
   std::vector<std::string> workers;
-  for (const auto& pod : field_at(nlohmann::json::parse(reply.body, nullptr, false), "/items")) {
+  for (const auto& pod : field_at(json_or_null(reply.body), "/items")) {
     if (field_at(pod, "/metadata/ownerReferences/0/name") != name || !field_at(pod, "/status/startTime").is_null())
       continue;
     const auto worker = field_at(pod,

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <sstream>
 
+#include "src/base/json.h"
 #include "src/base/text.h"
 #include "src/registry/oci/mirror_request.h"
 #include "tools/runtime/edits.h"
@@ -93,8 +94,7 @@ void add_agent_mirror(toml::table& entry, const Mirror& mirror) {
 Result<> check_signature_policy(const HostFiles& files, const std::string& prefix) {
   for (const char* path : {"/etc/containers/policy.json", "/etc/crio/policy.json"}) {
     KR_TRY(const Content text, files.read(path));
-    const auto policy = nlohmann::json::parse(text.value_or("{}"), nullptr, false);
-    if (!policy.is_object()) return fail(Code::kInvalidArgument, "{} is not a valid JSON object", path);
+    KR_TRY(const auto policy, parse_json_object(text.value_or("{}"), path));
     const auto scopes = policy.value(nlohmann::json::json_pointer("/transports/docker"), nlohmann::json::object());
     std::string nearest;
     std::string rules;

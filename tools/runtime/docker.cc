@@ -2,6 +2,7 @@
 
 #include <sstream>
 
+#include "src/base/json.h"
 #include "src/base/text.h"
 #include "src/registry/oci/mirror_request.h"
 #include "tools/runtime/edits.h"
@@ -36,8 +37,8 @@ Result<Edits> edit_docker(const HostFiles& files, const std::string& main_file, 
         mirror.agent()));
   if (!mirror.registries.contains(kDockerHub)) return edits;
   KR_TRY(const std::string text, files.text_to_edit(main_file));
-  auto settings = nlohmann::ordered_json::parse(trim(text, " \t\r\n").empty() ? "{}" : text, nullptr, false);
-  if (!settings.is_object()) return fail(Code::kInvalidArgument, "{} is not a valid JSON object", main_file);
+  const bool is_blank = trim(text, " \t\r\n").empty();
+  KR_TRY(auto settings, parse_json_object<nlohmann::ordered_json>(is_blank ? "{}" : text, main_file));
   auto& mirrors = settings["registry-mirrors"];
   if (mirrors.is_null()) mirrors = nlohmann::ordered_json::array();
   if (!mirrors.is_array()) return fail(Code::kInvalidArgument, "{}: registry-mirrors is not a list", main_file);

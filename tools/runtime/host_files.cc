@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "src/base/file.h"
+#include "src/base/json.h"
 #include "src/core/base64.h"
 #include "src/core/digest.h"
 
@@ -24,7 +25,7 @@ Result<HostFiles> HostFiles::open(fs::path root) {
   HostFiles files;
   files.root_ = std::move(root);
   KR_TRY(const Content text, files.read(kJournal));
-  if (text) files.journal_ = nlohmann::json::parse(*text, nullptr, false);
+  if (text) files.journal_ = json_or_null(*text);
   if (!files.journal_.is_object()) return fail(Code::kCorrupt, "{} is not a JSON object", kJournal);
   return files;
 }

@@ -2,6 +2,7 @@
 
 #include "config/registry_name.h"
 #include "config/yaml_merge.h"
+#include "src/base/json.h"
 #include "tools/runtime/edits.h"
 
 namespace kraken::tools::runtime {
@@ -12,7 +13,9 @@ Result<nlohmann::json> read_yaml_key(const HostFiles& files, const std::string& 
   KR_TRY(const std::string text, files.text_to_edit(path));
   const auto converted = config::yaml_as_json(text);
   if (!converted) return std::unexpected(converted.error().within(path));
-  return nlohmann::json::parse(*converted)[key];
+  auto settings = parse_json(*converted);
+  if (!settings) return fail(Code::kInvalidArgument, "{}: {}", path, settings.error().detail);
+  return settings->is_object() ? (*settings)[key] : nlohmann::json();
 }
 
 Result<bool> falls_back_to_registry(const HostFiles& files, const std::string& directory) {

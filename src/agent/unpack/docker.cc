@@ -8,6 +8,7 @@
 #include "http/errors.h"
 #include "http/url.h"
 #include "src/agent/unpack/socket.h"
+#include "src/base/json.h"
 #include "src/core/json_text.h"
 
 namespace kraken::unpack {
@@ -63,7 +64,7 @@ net::Task<std::string> docker_image_directory(DockerEndpoint docker) {
   KR_CO_TRY(auto response, co_await call_docker(std::move(docker), http::Method::kGet, "/info"));
   KR_CO_CHECK(co_await check_status(response));
   KR_CO_TRY(const std::string body, co_await response.read_all(kReplyBytesMax));
-  const auto info = nlohmann::json::parse(body, nullptr, false);
+  const auto info = json_or_null(body);
   std::string directory = info.is_object() ? text_at(info, "DockerRootDir") : "";
   if (directory.empty()) co_return fail(Code::kProtocol, "the response to /info has no DockerRootDir");
   co_return directory;

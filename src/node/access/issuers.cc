@@ -6,6 +6,7 @@
 #include "config/issuers.h"
 #include "http/url.h"
 #include "src/base/file.h"
+#include "src/base/json.h"
 #include "src/base/json_fields.h"
 #include "src/base/log.h"
 #include "src/base/secret.h"
@@ -24,7 +25,6 @@ using std::chrono::seconds;
 
 constexpr std::size_t kTokenBytesMax = 12 * 1024;  // fits a header limit of 16 KB
 constexpr std::size_t kSetBytesMax = 1 << 20;
-constexpr std::size_t kKnownMax = 10'000;
 constexpr seconds kSkew{60};         // of the issuer's clock
 constexpr seconds kVerifyEvery{60};  // an x5c certificate may expire before its token
 constexpr Duration kFetchEvery = std::chrono::hours(1);
@@ -50,8 +50,8 @@ std::optional<Parts> parts_of(std::string_view token) {
   const auto claims = from_base64url(token.substr(first + 1, last - first - 1));
   auto signature = from_base64url(token.substr(last + 1));
   if (!header || !claims || !signature) return std::nullopt;
-  Parts parts{.header = json::parse(*header, nullptr, false),
-              .claims = json::parse(*claims, nullptr, false),
+  Parts parts{.header = json_or_null(*header),
+              .claims = json_or_null(*claims),
               .text = token.substr(0, last),
               .signature = *std::move(signature)};
   if (!parts.header.is_object() || !parts.claims.is_object()) return std::nullopt;
@@ -94,7 +94,7 @@ struct Issuers::Issuer {
 };
 
 Issuers::Issuers(net::FilePool& pool, std::vector<net::PemFile> authorities)
-    : pool_(pool), authorities_(std::move(authorities)), client_(pool, http::outbound()), known_(kKnownMax) {}
+    : pool_(pool), authorities_(std::move(authorities)), client_(pool, http::outbound()) {}
 
 Issuers::~Issuers() = default;
 

@@ -16,11 +16,6 @@ Json encode_json(const T& value) {
   return json_fields::encode(value);
 }
 
-/// Discarded if the text is invalid. Drops deep nesting, which would overflow the stack of a copy or dump.
-inline Json parse_json(std::string_view text) {
-  return Json::parse(text, [](int depth, Json::parse_event_t, const Json&) { return depth < 8; }, false);
-}
-
 template <class T>
 Result<T> decode_json(const Json& json) try {
   T value;

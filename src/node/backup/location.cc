@@ -128,8 +128,9 @@ net::Task<Json> Location::read_json(std::string key) const {
   KR_CO_CHECK(co_await consume(*job_, std::move(reader), [&](std::string_view chunk) {
     return text.append(chunk).size() > kBytesMax ? fail(Code::kCorrupt, "{} is too large", key) : Result<>();
   }));
-  Json json = parse_json(text);
-  if (!json.is_object()) co_return fail(Code::kCorrupt, "{} is not valid JSON", key);
+  auto json = parse_json<Json>(text);
+  if (!json) co_return fail(Code::kCorrupt, "{} is not valid JSON: {}", key, json.error().detail);
+  if (!json->is_object()) co_return fail(Code::kCorrupt, "{} is not a JSON object", key);
   co_return json;
 }
 

@@ -13,7 +13,7 @@ constexpr std::size_t kFrameBytes = 512 << 10;
 constexpr std::size_t kLineBytesMax = 64 << 20;  // a blob lists every repository that has it
 
 Result<> parse_line(std::string_view line, Records& records) {
-  const Json json = parse_json(line);
+  const Json json = json_or_null<Json>(line);
   Result<> result = fail(Code::kCorrupt, "invalid record in a backup part");
   records.fields([&]<class R>(const char* kind, std::vector<R>& list) {
     if (const auto found = json.find(kind); found != json.end()) {

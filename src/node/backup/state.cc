@@ -10,7 +10,7 @@ using metadata::kBackupState;
 std::string to_setting(const State& state) { return json_text(encode_json(state)); }
 
 Result<State> from_setting(std::string_view text, std::type_identity<State> /*type*/) {
-  return decode_json<State>(parse_json(text));
+  return decode_json<State>(json_or_null<Json>(text));
 }
 
 net::Task<State> read_state(metadata::Client& metadata) {

@@ -12,7 +12,6 @@
 #include "src/base/json_fields.h"
 #include "src/base/log.h"
 #include "src/base/text.h"
-#include "src/core/json_shape.h"
 #include "src/net/deadline.h"
 #include "src/node/preheat/coordinator.h"
 #include "src/registry/oci/container_image.h"
@@ -26,20 +25,10 @@ using http::Exchange;
 using http::RequestHead;
 using nlohmann::json;
 
-constexpr std::size_t kBodyBytesMax = 4 << 20;
-constexpr std::size_t kBodyValuesMax = 100'000;
-constexpr std::size_t kBodyDepthMax = 32;
+constexpr JsonLimits kNotificationLimits{.bytes = 4 << 20, .values = 100'000, .depth = 32};
 constexpr std::int64_t kTimeoutSecondsMax = 24 * 3600;
 constexpr std::size_t kIncludeBytesMax = 2048;  // the job must fit in a setting
 constexpr int kCancelAttempts = 5;              // the coordinator updates the job too
-
-net::Task<std::string> read_json(Exchange& exchange) {
-  KR_CO_TRY(std::string body, co_await exchange.read_all(kBodyBytesMax));
-  const JsonShape shape = json_shape(body);
-  if (shape.values > kBodyValuesMax || shape.depth > kBodyDepthMax)
-    co_return fail(Code::kTooLarge, "the body exceeds {} JSON values or {} levels", kBodyValuesMax, kBodyDepthMax);
-  co_return body;
-}
 
 bool may_see(const RequestHead& head, std::string_view repository) {
   return may(head, http::Verb::kPull, repository) || may(head, http::Verb::kPreheat, repository);
@@ -201,8 +190,11 @@ std::string member_text(const json& object, std::string_view key) {
 /// Distribution repeats a refused notification forever, so an event that can never succeed is logged and skipped.
 net::Task<> take_notification(bool unpacks, Service& service, Exchange& exchange) {
   const RequestHead& head = exchange.request();
-  KR_CO_TRY(const std::string body, co_await read_json(exchange));
-  const json envelope = json::parse(body, nullptr, false);
+  KR_CO_TRY(const std::string body, co_await exchange.read_all(kNotificationLimits.bytes));
+  const auto parsed = parse_json(body, kNotificationLimits);
+  if (!parsed && parsed.error().code == Code::kTooLarge) co_return std::unexpected(parsed.error());
+  if (!parsed) co_return fail(Code::kInvalidArgument, "decode body: {}", parsed.error().detail);
+  const json& envelope = *parsed;
   if (!envelope.is_object()) co_return fail(Code::kInvalidArgument, "decode body: not a JSON object");
   std::vector<std::string> agents;
   if (!head.params.empty())

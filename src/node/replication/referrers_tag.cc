@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "src/base/json.h"
 #include "src/core/manifest.h"
 #include "storage/backend/http_service.h"
 
@@ -19,7 +20,7 @@ std::string referrers_tag(const DigestName& subject) {
 nlohmann::json descriptor_of(const Manifest& manifest, const DigestName& name, std::size_t size) {
   nlohmann::json descriptor{{"mediaType", manifest.media_type}, {"digest", name.str()}, {"size", size}};
   if (!manifest.artifact_type.empty()) descriptor["artifactType"] = manifest.artifact_type;
-  if (auto annotations = nlohmann::json::parse(manifest.annotations, nullptr, false); annotations.is_object())
+  if (auto annotations = json_or_null(manifest.annotations); annotations.is_object())
     descriptor["annotations"] = std::move(annotations);
   return descriptor;
 }
@@ -69,7 +70,7 @@ net::Task<void> ReferrersTags::update(Repository repository, DigestName name, st
   nlohmann::json index{{"schemaVersion", 2}, {"mediaType", media_type::kOciIndex}};
   if (current) {
     const auto parsed = Manifest::parse(current->body, "");
-    index = parsed && parsed->is_index ? nlohmann::json::parse(current->body, nullptr, false) : nlohmann::json();
+    index = parsed && parsed->is_index ? json_or_null(current->body) : nlohmann::json();
     if (!index.is_object())
       co_return fail(Code::kConflict, "tag {} at {} is not an index, so it cannot list referrers; delete it there", tag,
                      server_.host());

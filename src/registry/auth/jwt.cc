@@ -3,13 +3,14 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "src/base/json.h"
 #include "src/core/base64.h"
 
 namespace kraken::access {
 
 nlohmann::json jwt_object(std::string_view part) {
   const auto text = from_base64url(part);
-  nlohmann::json out = text ? nlohmann::json::parse(*text, nullptr, false) : nlohmann::json();
+  nlohmann::json out = text ? json_or_null(*text) : nlohmann::json();
   return out.is_object() ? out : nlohmann::json::object();
 }
 

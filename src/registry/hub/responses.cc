@@ -8,7 +8,7 @@
 #include "config/tree.h"
 #include "http/errors.h"
 #include "http/url.h"
-#include "src/core/json_shape.h"
+#include "src/base/json.h"
 #include "src/core/json_text.h"
 
 namespace kraken::hub {
@@ -21,7 +21,7 @@ http::Answer json_answer(int status, const json& body) {
 }
 
 json object_of(std::string_view text) {
-  json parsed = json_shape(text).depth > 64 ? json() : json::parse(text, nullptr, false);
+  json parsed = json_or_null(text);
   return parsed.is_object() ? parsed : json::object();
 }
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <deque>
 
-#include "src/core/json_shape.h"
 #include "src/core/manifest_labels.h"
 
 namespace kraken::registry {
@@ -37,9 +36,9 @@ net::Task<Digest> stored_digest(Interfaces source, Descriptor entry) {
 net::Task<> check_platform(Interfaces source, content::Permit permit, Descriptor config, std::string platform) {
   KR_CO_TRY(const Digest digest, co_await stored_digest(source, std::move(config)));
   KR_CO_TRY(const std::string text, co_await source.store->read(std::move(permit), digest, kImageConfigBytesMax));
-  if (json_shape(text).values > kImageConfigValuesMax)
-    co_return fail(Code::kTooLarge, "the image's configuration is too large");
-  const auto image = parse_message<PlatformLabels>(text);
+  const auto image = parse_message<PlatformLabels>(text, {.values = kImageConfigValuesMax});
+  if (!image && image.error().code == Code::kTooLarge)
+    co_return fail(Code::kTooLarge, "the image's configuration is too large: {}", image.error().detail);
   if (!image) co_return fail(Code::kInvalidArgument, "the image's configuration is not a JSON object");
   const std::string own = image->os.value + "/" + image->architecture.value;
   if (own == platform || own.starts_with('/') || own.ends_with('/')) co_return Result<>();

@@ -3,8 +3,8 @@
 
 #include "http/request_info.h"
 #include "http/url.h"
+#include "src/base/json.h"
 #include "src/base/text.h"
-#include "src/core/json_shape.h"
 #include "src/core/manifest_json.h"
 #include "src/registry/oci/handlers.h"
 
@@ -13,6 +13,12 @@ namespace kraken::registry {
 namespace {
 
 constexpr std::size_t kTagsPerPutMax = 16;  // written by one log entry
+
+bool has_too_many_values(std::string_view manifest) {
+  if (manifest.size() <= kManifestValuesMax) return false;  // each value takes a byte
+  const auto scanned = scan_json(manifest, {.values = kManifestValuesMax});
+  return !scanned && scanned.error().code == Code::kTooLarge;
+}
 
 http::Headers manifest_headers(const Repository& repository, const DigestName& digest, std::uint64_t revision) {
   auto headers = base_headers();
@@ -161,7 +167,7 @@ net::Task<> Handlers::put_manifest(http::Exchange& exchange, Repository reposito
     co_return co_await send(exchange, refuse(413, "MANIFEST_INVALID", "the manifest is too large (limit 4194304 bytes)"));
   if (!body) co_return std::unexpected(std::move(body).error());
   // Checked here and not by the parser, so that stored manifests stay readable.
-  if (json_shape(*body).values > kManifestValuesMax)
+  if (has_too_many_values(*body))
     co_return co_await send(exchange, refuse(413, "MANIFEST_INVALID", fmt::format("the manifest has more than {} JSON values", kManifestValuesMax)));
   put.body = std::move(*body);
   put.digest = Digest::of(put.body);

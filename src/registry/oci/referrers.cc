@@ -2,6 +2,7 @@
 #include <nlohmann/json.hpp>
 
 #include "http/url.h"
+#include "src/base/json.h"
 #include "src/registry/oci/endpoint.h"
 
 namespace kraken::registry {
@@ -17,7 +18,7 @@ nlohmann::ordered_json descriptor_of(const Referrer& referrer) {
   made["digest"] = referrer.name().str();
   made["size"] = referrer.size;
   if (!referrer.artifact_type.empty()) made["artifactType"] = referrer.artifact_type;
-  auto annotations = nlohmann::ordered_json::parse(referrer.annotations, nullptr, false);
+  auto annotations = json_or_null<nlohmann::ordered_json>(referrer.annotations);
   if (annotations.is_object() && !annotations.empty()) made["annotations"] = std::move(annotations);
   return made;
 }

@@ -62,8 +62,14 @@ TEST_F(DockerLoginTest, TheClosestKeyWins) {
 
 TEST_F(DockerLoginTest, ASyntaxErrorIsNamedWithoutItsText) {
   EXPECT_THAT(found_in("{\"auths\": {\n\"x\": {\"password\": \"hunter\n}}}"),
-              testing::AllOf(testing::HasSubstr("config.json:2 "), testing::Not(testing::HasSubstr("hunter"))));
+              testing::AllOf(testing::HasSubstr("config.json: JSON syntax error in line 2;"),
+                             testing::Not(testing::HasSubstr("hunter"))));
   EXPECT_EQ(found_in("\n"), "none");
+}
+
+TEST_F(DockerLoginTest, DeepNestingIsRefused) {
+  const std::string nested = std::string(400'000, '[') + std::string(400'000, ']');
+  EXPECT_THAT(found_in(R"({"auths": )" + nested + "}"), testing::HasSubstr("nested more than 72 levels"));
 }
 
 TEST_F(DockerLoginTest, AHelperGivesALoginOrSaysThatItHasNone) {

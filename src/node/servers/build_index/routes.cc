@@ -8,9 +8,10 @@
 #include "http/url.h"
 #include "src/api/binder.h"
 #include "src/api/uber.h"
+#include "src/base/json.h"
+#include "src/base/text.h"
 #include "src/node/catalog/replicated.h"
 #include "src/node/servers/build_index/listing.h"
-#include "src/core/json_shape.h"
 #include "src/registry/oci/answers.h"
 
 namespace kraken::build_index {
@@ -239,7 +240,8 @@ net::Task<> Handlers::replicate(http::Exchange& exchange) {
 
 /// What a stock neighbour sends after a put of its own. The delay staggers stock's write-backs; here one task does it.
 Result<> check_duplicate(const std::string& body) {
-  if (!is_json_object(body)) return fail(Code::kInvalidArgument, "decode body: not a JSON object");
+  if (!trim_start(body, " \t\r\n").starts_with('{') || !scan_json(body, {}))
+    return fail(Code::kInvalidArgument, "decode body: not a JSON object");
   return {};
 }
 
