@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -29,6 +30,7 @@ std::string_view name_of(Method method);
 struct Header {
   std::string name;
   std::string value;
+  auto owned() const { return std::tie(name, value); }
 };
 
 /// Header lines in their order. Names are compared without regard to case.
@@ -50,6 +52,7 @@ class Headers {
   const std::vector<Header>& all() const { return lines_; }
   std::size_t size() const { return lines_.size(); }
   void clear() { lines_.clear(); }
+  auto owned() const { return std::tie(lines_); }
 
  private:
   std::vector<Header> lines_;
@@ -135,6 +138,7 @@ struct Answer {
   int status = 200;
   Headers headers;
   std::string body;
+  auto owned() const { return std::tie(headers, body); }
 };
 
 }  // namespace kraken::http

@@ -33,6 +33,7 @@
 #include "src/base/build_info.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
+#include "src/base/ttl_cache.h"
 #include "src/core/zone.h"
 #include "src/net/certificates.h"
 #include "src/net/deadline.h"
@@ -342,6 +343,7 @@ class Running final : public Agent {
                 .on_failure = {log::Level::kWarn, "agent.clean_failed"}});
     cached_bytes_.set(static_cast<double>(storage_->cached_total()));
     scope_.add({.name = "agent.reserve", .step = [this] { return keep_reserve(); }, .every = kReserveCheckInterval});
+    scope_.add({.name = "caches.sweep", .step = net::blocking_step(pool_, sweep_caches), .every = kCacheSweepInterval});
     scope_.add(certificates_->watch(pool_));
     if (can_enroll(config_)) scope_.add(joining_.renewal([this] { certificates_->refresh(); }));
     scope_.add(trust_follower_.worker(peer_access_));

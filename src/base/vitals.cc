@@ -12,6 +12,11 @@
 #include "src/base/human.h"
 #include "src/base/integrity.h"
 #include "src/base/metrics.h"
+#include "src/base/ttl_cache.h"
+
+/// jemalloc's interface. It is null in a program with another allocator, such as a sanitizer's.
+extern "C" [[gnu::weak]] int mallctl(const char* name, void* read, std::size_t* read_bytes, void* written,
+                                     std::size_t written_bytes);
 
 namespace kraken::vitals {
 namespace {
@@ -29,6 +34,16 @@ Memory process_memory() {
   std::istringstream(file::read_all("/proc/self/statm", 256).value_or("")) >> mapped >> resident;
   const auto page_bytes = static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
   return {mapped * page_bytes, resident * page_bytes};
+}
+
+/// Unlike resident memory, it leaves out the free pages that the allocator keeps, so it shows a trend.
+std::size_t allocated_bytes() {
+  if (&::mallctl == nullptr) return 0;
+  std::uint64_t epoch = 1;  // writing it refreshes the statistics
+  ::mallctl("epoch", nullptr, nullptr, &epoch, sizeof(epoch));
+  std::size_t allocated = 0;
+  std::size_t size = sizeof(allocated);
+  return ::mallctl("stats.allocated", &allocated, &size, nullptr, 0) == 0 ? allocated : 0;
 }
 
 /// The metrics that Prometheus' own client libraries export.
@@ -79,6 +94,9 @@ double cpu_seconds() { return static_cast<double>(std::clock()) / CLOCKS_PER_SEC
 
 std::string scrape() {
   measure_process();
+  measure_caches();
+  metrics::gauge("kraken_memory_allocated_bytes", "Memory that the process has allocated and not freed")
+      .set(static_cast<double>(allocated_bytes()));
   for (const char* where : kIntegritySources) integrity_failures(where);  // served from the start
   metrics::gauge("kraken_build_info", "Always 1; the labels give the version and commit of the running binary",
                  {{"version", std::string(build_version())}, {"commit", std::string(build_commit())}})

@@ -17,7 +17,7 @@ using openssl::is_p256;
 
 constexpr std::size_t kNumberBytes = 32;  // of each of the signature's two
 constexpr std::size_t kCertificateBytesMax = 8192;
-constexpr std::size_t kParsedMax = 2;  // own keys and certificates: parsing one costs ten signatures
+constexpr std::size_t kParsedKeyBytes = 2048;  // an estimate
 
 using Context = std::unique_ptr<EVP_MD_CTX, openssl::Release<EVP_MD_CTX_free>>;
 using Numbers = std::unique_ptr<ECDSA_SIG, openssl::Release<ECDSA_SIG_free>>;
@@ -42,12 +42,13 @@ std::string flat(const std::string& der) {
   return out;
 }
 
+/// Parsing a key costs ten signatures.
 std::shared_ptr<EVP_PKEY> key_of(const TlsFiles& own) {
-  static auto& parsed = *new TtlCache<std::shared_ptr<EVP_PKEY>>(kParsedMax);
+  static auto& parsed = *new TtlCache<std::shared_ptr<EVP_PKEY>>(CacheKind::kOwnKeys);
   const std::string text = own.key.text + own.passphrase.text;
   if (auto known = parsed.find(text, {})) return *std::move(known);
   std::shared_ptr<EVP_PKEY> key = openssl::read_key(own.key.text, own.passphrase.text);
-  parsed.add(text, key, WallTime::max(), {});
+  parsed.add(text, key, kParsedKeyBytes, WallTime::max(), {});
   return key;
 }
 
@@ -60,7 +61,7 @@ Certificate certificate_in(std::string_view der) {
 }  // namespace
 
 Result<std::string> certificate_of(const TlsFiles& own) {
-  static auto& parsed = *new TtlCache<std::string>(kParsedMax);
+  static auto& parsed = *new TtlCache<std::string>(CacheKind::kOwnCertificates);
   if (auto known = parsed.find(own.certificate.text, {})) return *std::move(known);
   ERR_clear_error();
   const openssl::Bio pem = openssl::reader(own.certificate.text);

@@ -27,7 +27,7 @@ namespace {
 
 /// Parsing a chain costs as much as a resumed handshake, and a host opens several connections at a time.
 Result<std::shared_ptr<const PeerCertificate>> parse_peer(const std::string& text) {
-  static auto& parsed = *new TtlCache<std::shared_ptr<const PeerCertificate>>(512);
+  static auto& parsed = *new TtlCache<std::shared_ptr<const PeerCertificate>>(CacheKind::kPeerCertificates);
   if (auto known = parsed.find(text, {})) return *std::move(known);
   PemFile pem{.path = "the peer's certificate", .text = text};
   KR_TRY(auto chain, read_certificates(pem));
@@ -100,14 +100,15 @@ void Tls::offer_session(const TlsClient& client, int fd) {
 }
 
 int Tls::keep_session(SSL* ssl, SSL_SESSION* session) {
+  constexpr std::size_t kSessionBytes = 4096;  // an estimate, with its ticket and the peer's certificate
   const Tls& tls = *static_cast<Tls*>(SSL_get_ex_data(ssl, 0));
   if (!tls.peer_) return 0;  // TLS 1.2 issues its ticket before the certificate has been accepted
-  tls.sessions_->add(tls.session_key_, {SSL_SESSION_dup(session), SSL_SESSION_free},
+  tls.sessions_->add(tls.session_key_, {SSL_SESSION_dup(session), SSL_SESSION_free}, kSessionBytes,
                      std::ranges::min(tls.peer_->chain, {}, &CertificateFacts::until).until, system_clock().wall());
   return 0;
 }
 
-void Tls::forget_session() { sessions_->add(session_key_, nullptr, {}, system_clock().wall()); }
+void Tls::forget_session() { sessions_->remove(session_key_); }
 
 bool Tls::is_resumed() const { return SSL_session_reused(ssl_) == 1; }
 

@@ -88,7 +88,7 @@ class TlsClient {
   ssl_ctx_st* const context_;
   const std::string name_;
   const std::shared_ptr<const TlsPolicy> policy_;
-  const std::shared_ptr<TlsSessions> sessions_ = std::make_shared<TlsSessions>(256);
+  const std::shared_ptr<TlsSessions> sessions_ = std::make_shared<TlsSessions>(CacheKind::kTlsSessions);
 };
 
 /// Clients are asked for a certificate and need none: what they showed is told by Tls::is_certified.

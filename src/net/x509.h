@@ -3,6 +3,7 @@
 // Threads: any.
 
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "src/base/clock.h"
@@ -21,12 +22,14 @@ struct CertificateFacts {
   bool is_authority = false;
   std::string fingerprint;  // SHA-256, hexadecimal
   std::string key;          // SHA-256 of the public key, hexadecimal
+  auto owned() const { return std::tie(subject, issuer, identity, hosts, fingerprint, key); }
 };
 
 /// The certificate that the other end of a connection presented.
 struct PeerCertificate {
   PemFile pem;
   std::vector<CertificateFacts> chain;  // never empty; the peer's own comes first
+  auto owned() const { return std::tie(pem.path, pem.text, chain); }
 };
 
 /// `kraken cert` makes certificates valid from this long before they are issued, to allow for clock skew.

@@ -19,8 +19,7 @@ constexpr std::string_view kKind = "kraken capability 1\n";
 constexpr std::string_view kHolderMark = "holder ";
 constexpr std::size_t kSignatureBytes = 64;
 constexpr std::size_t kTextBytesMax = 8 * 1024;
-constexpr std::size_t kKnownMax = 10'000;
-constexpr std::size_t kSignersMax = 1000;
+constexpr std::size_t kSignerBytes = 2048;  // an estimate, with its parsed key
 /// So long a certificate is not looked at again, and the check of a capability is that of one signature.
 constexpr std::chrono::minutes kSignerKept{10};
 
@@ -85,7 +84,7 @@ std::string Capability::why_not(const Digest& blob, const PeerId& peer, std::str
 }
 
 Capabilities::Capabilities(std::shared_ptr<const net::Certificates> certificates)
-    : certificates_(std::move(certificates)), known_(kKnownMax), signers_(kSignersMax) {}
+    : certificates_(std::move(certificates)) {}
 
 Result<std::string> Capabilities::sign(const Capability& capability) const {
   const net::TlsFiles own = certificates_->files();
@@ -109,7 +108,7 @@ Result<Capabilities::Signer> Capabilities::signer_of(std::string_view said, std:
     auto key = net::PublicKey::of_chain({std::string(certificate)}, authority, now);
     if (!key) continue;
     Signer signer{.identity = std::move(identity), .key = *std::move(key)};
-    signers_.add(std::move(name), signer, now + kSignerKept, now);
+    signers_.add(std::move(name), signer, kSignerBytes, now + kSignerKept, now);
     return signer;
   }
   return fail(Code::kDenied, "the capability's signer is not certified by a trusted CA");

@@ -39,6 +39,7 @@ struct Capability {
   /// Why it gives that peer, who comes from this address, nothing of the blob; "": it does.
   std::string why_not(const Digest& blob, const PeerId& peer, std::string_view address) const;
   friend bool operator==(const Capability&, const Capability&) = default;
+  auto owned() const { return std::tie(repository, addresses, holder); }
 };
 
 /// As much of a certificate as revocations refer to.
@@ -63,8 +64,8 @@ class Capabilities {
                            WallTime now) const;
 
   const std::shared_ptr<const net::Certificates> certificates_;
-  mutable TtlCache<Capability> known_;  // by the text's hash
-  mutable TtlCache<Signer> signers_;    // by that of the certificate
+  mutable TtlCache<Capability> known_{CacheKind::kCapabilities};     // by the text's hash
+  mutable TtlCache<Signer> signers_{CacheKind::kCapabilitySigners};  // by that of the certificate
 };
 
 }  // namespace kraken::p2p

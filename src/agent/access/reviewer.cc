@@ -8,13 +8,11 @@
 namespace kraken::agent {
 namespace {
 
-constexpr std::size_t kApprovalsMax = 10'000;
 constexpr std::chrono::hours kApprovalLasts{12};
 
 }  // namespace
 
-Reviewer::Reviewer(Cluster& cluster)
-    : cluster_(cluster), node_(random_seed()), secret_(32, '\0'), approved_(kApprovalsMax) {
+Reviewer::Reviewer(Cluster& cluster) : cluster_(cluster), node_(random_seed()), secret_(32, '\0') {
   random_bytes(std::as_writable_bytes(std::span(secret_)));
 }
 

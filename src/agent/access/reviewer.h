@@ -25,7 +25,7 @@ class Reviewer {
   Cluster& cluster_;
   const std::size_t node_;  // always the same one, which counts failed logins and caches good ones
   std::string secret_;      // keeps the keys of approved_ from being password hashes
-  TtlCache<access::ReviewResult> approved_;
+  TtlCache<access::ReviewResult> approved_{CacheKind::kApprovals};
   access::Guesses guesses_;  // against approved_
 };
 

@@ -19,11 +19,12 @@ class SecretReviewer {
   struct DatedVerdict {
     access::SecretVerdict verdict;
     WallTime given;
+    auto owned() const { return std::tie(verdict.challenge, verdict.message); }
   };
 
   Cluster& cluster_;
   std::string salt_;  // keeps the keys of known_ from being password hashes
-  TtlCache<DatedVerdict> known_{10'000};
+  TtlCache<DatedVerdict> known_{CacheKind::kSecretVerdicts};
   access::Guesses guesses_;  // against known_
 };
 

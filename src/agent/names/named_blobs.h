@@ -29,17 +29,16 @@ class NamedBlobs {
   void record(const std::string& repository, const Digest& digest, Result<> outcome);
 
  private:
-  static constexpr std::size_t kMost = 100'000;
-
   struct Verdict {
     WallTime given;
     Result<> outcome;
+    auto owned() const { return std::tie(outcome); }
   };
 
   Cluster& cluster_;
   const bool is_on_;
   const Duration grace_;
-  TtlCache<Verdict> verdicts_{kMost};  // by the hash of both names
+  TtlCache<Verdict> verdicts_{CacheKind::kNamedBlobs};  // by the hash of both names
 };
 
 }  // namespace kraken::agent

@@ -59,8 +59,7 @@ Result<TagLookup::Found> TagLookup::confirmed(const QualifiedTag& tag, Result<Cl
       denied_.add("", {tag.repository.str(), said.error().detail}, now + kDenialLasts, now);
     return std::unexpected(std::move(said).error());
   }
-  if (const auto denied = denied_.find("", now); denied && denied->first == tag.repository.str())
-    denied_.add("", {}, now, now);
+  if (const auto denied = denied_.find("", now); denied && denied->first == tag.repository.str()) denied_.remove("");
   learn(tag, *said);
   if (!said->digest) return fail(Code::kNotFound, "tag {} not found", tag.str());
   return Found{*said->digest, said->stale, said->pushed_as, std::move(said->manifest), said->traits};

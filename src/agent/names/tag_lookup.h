@@ -71,8 +71,9 @@ class TagLookup {
       metrics::counter("kr_agent_stale_tags_total",
                        "Tag lookups that the agent served without confirmation by a quorum, and so possibly stale");
   std::atomic<bool> saving_{false};
-  std::atomic<MonotonicTime::rep> told_{0};                  // when the log last named a tag that may be old
-  TtlCache<std::pair<std::string, std::string>> denied_{2};  // the last such repository, and the error
+  std::atomic<MonotonicTime::rep> told_{0};  // when the log last named a tag that may be old
+  TtlCache<std::pair<std::string, std::string>> denied_{
+      CacheKind::kLastDenial};  // the last such repository, and the error
   net::Scope scope_;
 };
 

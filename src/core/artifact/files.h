@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "src/core/digest.h"
@@ -15,6 +16,7 @@ struct File {
   std::uint64_t bytes = 0;
   bool is_executable = false;
   std::string git_hash = {};  // instead of `digest`, for a hub's file that has not been fetched
+  auto owned() const { return std::tie(path, git_hash); }
 };
 
 struct Files {
@@ -25,6 +27,7 @@ struct Files {
 
   /// Null if there is none. REQUIRES: sorted by path, as `parse` returns them.
   const File* find(std::string_view path) const;
+  auto owned() const { return std::tie(files, revision, hub_id, hub_part); }
 };
 
 struct Packed {

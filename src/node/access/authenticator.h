@@ -65,8 +65,6 @@ class Authenticator {
   const Tokens& tokens() const { return tokens_; }
 
  private:
-  static constexpr std::size_t kSeenMax = 50'000;
-
   Caller noted(Caller caller) const;
   net::Task<Caller> by_issuer(std::string text, std::chrono::seconds grace);
   Caller by_token(Result<Token> token);
@@ -80,7 +78,7 @@ class Authenticator {
   Robots robots_;
   Guesses guesses_;
   Guesses relayed_guesses_;  // per agent, because a compromised one could invent client addresses
-  mutable TtlCache<bool> seen_{kSeenMax};
+  mutable TtlCache<bool> seen_{CacheKind::kSeenSubjects};
 };
 
 }  // namespace kraken::access

@@ -66,7 +66,7 @@ class Issuers {
   mutable std::mutex mutex_;
   std::vector<std::shared_ptr<Issuer>> issuers_;
   std::atomic<std::uint64_t> generation_{0};  // of the issuers and their keys; part of the keys of known_
-  TtlCache<Token> known_;
+  TtlCache<Token> known_{CacheKind::kIssuerTokens};
 };
 
 }  // namespace kraken::access

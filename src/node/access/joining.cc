@@ -54,8 +54,7 @@ Joining::Joining(const Options& options, std::shared_ptr<const net::Certificates
       loop_(std::move(loop)),
       tokens_(settings),
       names_(settings),
-      turns_(1, kWaitingMax),
-      reserved_(kObservedMax) {}
+      turns_(1, kWaitingMax) {}
 
 Result<net::Certificates::Root> Joining::authority() const {
   if (certificates_->identity().empty() || folder_.empty())

@@ -99,7 +99,7 @@ class Joining {
   Guesses guesses_;
   net::Semaphore turns_;  // on loop_
 
-  TtlCache<bool> reserved_;  // by key
+  TtlCache<bool> reserved_{CacheKind::kReservedKeys};  // by key
   std::mutex mutex_;
   std::map<std::string, AgentNames::Holder> observed_;  // guarded by mutex_
   net::Event has_observed_;

@@ -12,7 +12,6 @@ namespace {
 
 constexpr std::size_t kThreads = 2;
 constexpr std::size_t kWaitingMax = 1024;  // each address has at most one in the queue
-constexpr std::size_t kRememberedMax = 10'000;
 constexpr std::size_t kMarkLetters = 16;
 constexpr std::chrono::minutes kRemember{5};
 
@@ -27,7 +26,6 @@ std::string random_secret() {
 Passwords::Passwords()
     : secret_(random_secret()),
       users_(std::make_shared<const Htpasswd>()),
-      right_(kRememberedMax),
       hashing_(kThreads, kWaitingMax, "passwords") {}
 
 void Passwords::set(Htpasswd users) {

@@ -40,7 +40,7 @@ class Passwords {
   std::shared_ptr<const Htpasswd> users_;
   std::map<std::string, std::string> marks_;  // of users_
   net::SingleFlight<std::string, bool> comparisons_;
-  TtlCache<bool> right_;
+  TtlCache<bool> right_{CacheKind::kPasswords};
   net::FilePool hashing_;
 };
 

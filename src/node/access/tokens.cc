@@ -21,9 +21,8 @@ using std::chrono::seconds;
 constexpr std::size_t kScopesMax = 32;
 constexpr std::size_t kScopeBytesMax = 4096;
 constexpr std::size_t kTokenBytesMax = 12 * 1024;  // fits a header limit of 16 KB
-constexpr std::size_t kKnownMax = 10'000;
-constexpr seconds kSkew{60};            // of the nodes' clocks
-constexpr std::chrono::hours kKeep{1};  // behind its end: some go on with what they began
+constexpr seconds kSkew{60};                       // of the nodes' clocks
+constexpr std::chrono::hours kKeep{1};             // behind its end: some go on with what they began
 constexpr std::string_view kAlgorithm = "ES256";
 
 std::int64_t number_of(WallTime time) { return std::chrono::duration_cast<seconds>(time.time_since_epoch()).count(); }
@@ -96,8 +95,7 @@ Result<std::vector<Scope>> parse_scopes(const std::vector<std::string>& values) 
   return out;
 }
 
-Tokens::Tokens(std::shared_ptr<const net::Certificates> certificates)
-    : certificates_(std::move(certificates)), known_(kKnownMax) {}
+Tokens::Tokens(std::shared_ptr<const net::Certificates> certificates) : certificates_(std::move(certificates)) {}
 
 std::string Tokens::service() const {
   const auto own = net::Identity::parse(certificates_->identity());

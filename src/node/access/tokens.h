@@ -24,6 +24,7 @@ struct Scope {
   std::vector<std::string> actions;  // "pull", "push", "delete"
 
   bool covers(http::Verb verb, std::string_view name) const;
+  auto owned() const { return std::tie(repository, actions); }
 };
 
 /// Of the values of `scope`, each one or several with blanks between; what is none of ours is left out. kTooLarge
@@ -50,6 +51,7 @@ struct Token {
   bool outlasts_login = false;                // so that its holder does better to keep it
 
   bool covers(http::Verb verb, std::string_view repository) const;
+  auto owned() const { return std::tie(subject, mark, scopes, issuer); }
 };
 
 inline constexpr std::chrono::minutes kTokenLasts{10};
@@ -78,7 +80,7 @@ class Tokens {
   std::string cache_key(std::string_view text) const;
   Result<Verified> verify(const std::string& text, WallTime now) const;
   const std::shared_ptr<const net::Certificates> certificates_;
-  mutable TtlCache<Token> known_;
+  mutable TtlCache<Token> known_{CacheKind::kTokens};
 };
 
 }  // namespace kraken::access

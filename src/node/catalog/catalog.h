@@ -158,7 +158,7 @@ class Catalog {
   metadata::Client& metadata_;
   const Bodies bodies_;
   const Policy policy_;
-  TtlCache<std::string> image_types_{1024};  // the media types of images, by digest
+  TtlCache<std::string> image_types_{CacheKind::kImageTypes};  // the media types of images, by digest
   // These are null without backends.
   std::unique_ptr<UpstreamLists> lists_;
   std::unique_ptr<BackendNames> names_;

@@ -62,7 +62,7 @@ std::string PullSecrets::key_of(const std::string& upstream, const std::string& 
 }
 
 void PullSecrets::forget(const std::string& upstream, const std::string& secret) {
-  judgements_.add(key_of(upstream, secret), {}, clock_.wall(), clock_.wall());
+  judgements_.remove(key_of(upstream, secret));
 }
 
 void PullSecrets::note_record(const CachedFrom& record) {

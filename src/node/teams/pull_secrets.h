@@ -1,6 +1,8 @@
 #pragma once
 // Decides who may read the repositories of an upstream with passthrough, by asking that upstream. Threads: any loop.
 
+#include <map>
+
 #include "src/base/metrics.h"
 #include "src/base/ttl_cache.h"
 #include "src/net/single_flight.h"
@@ -40,6 +42,7 @@ class PullSecrets {
     WallTime given, fresh_until;
     bool is_certain = true;  // as SecretCheck::Outcome's
     bool is_narrow = false;  // holds for one object, because no manifest could be checked
+    auto owned() const { return std::tie(verdict.challenge, verdict.message); }
   };
   /// One request's question to an upstream.
   struct Question {
@@ -62,7 +65,7 @@ class PullSecrets {
   CachedRepositories& cached_;
   const Clock& clock_;
   std::string salt_;  // keeps the keys of judgements_ from being password hashes
-  TtlCache<Judgement> judgements_{100'000};
+  TtlCache<Judgement> judgements_{CacheKind::kPullSecrets};
   net::SingleFlight<std::string, Judgement> checks_;
   std::map<std::string, metrics::Counter*> counters_;
 };

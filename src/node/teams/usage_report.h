@@ -25,7 +25,7 @@ class UsageReporter {
   Service& service_;
   const peers::Nodes& nodes_;
   tasks::RepositorySizes sizes_{service_.deps.metadata};
-  TtlCache<std::optional<std::uint64_t>> untagged_{10'000};
+  TtlCache<std::optional<std::uint64_t>> untagged_{CacheKind::kUntaggedSizes};
 };
 
 }  // namespace kraken::teams

@@ -76,8 +76,8 @@ bool ClusterHolders::set_zone(const std::string& label, Zone zone) {
   return at && std::exchange(zones_[peer_id_of_address(at->host, at->port)], zone) != zone;
 }
 
-ClusterMetaInfo::ClusterMetaInfo(blobs::Service& blobs, const content::Store& store, std::size_t bytes_max)
-    : blobs_(blobs), store_(store), bytes_max_(bytes_max) {}
+ClusterMetaInfo::ClusterMetaInfo(blobs::Service& blobs, const content::Store& store)
+    : blobs_(blobs), store_(store) {}
 
 net::Task<std::shared_ptr<const CachedMetaInfo>> ClusterMetaInfo::metainfo(content::Permit permit, Digest digest) {
   KR_CO_TRY(const content::Checked blob, store_.check(permit, digest));
@@ -118,34 +118,14 @@ net::Task<MetaInfoSource::Blob> ClusterMetaInfo::at_hand(content::Permit permit,
 
 net::Task<std::shared_ptr<const CachedMetaInfo>> ClusterMetaInfo::known_metainfo(content::Checked blob) {
   const Digest& digest = blob.digest;
-  auto& stripe = stripes_[digest.prefix() % kStripes];
-  {
-    const std::lock_guard lock(stripe.mutex);
-    const auto found = stripe.places.find(digest);
-    if (found != stripe.places.end()) {
-      stripe.recent.splice(stripe.recent.begin(), stripe.recent, found->second);
-      co_return stripe.recent.front();
-    }
-  }
+  if (auto cached = known_.find(digest.hex(), WallTime())) co_return *std::move(cached);
   auto known = co_await blobs_.reader.metainfo(digest);
   if (!known) {
     KR_CO_CHECK(co_await blobs_.reader.fetch(blob, known.error(), Duration::zero()));
     KR_CO_TRY(known, co_await blobs_.reader.metainfo(digest));
   }
   const auto kept = std::make_shared<const CachedMetaInfo>((*known)->metainfo, (*known)->metainfo.infohash(), (*known)->json);
-  const auto bytes_of = [](const Kept& one) {
-    return sizeof(CachedMetaInfo) + one->json.size() + 4 * one->metainfo.piece_sums.size() + 128;
-  };
-  const std::lock_guard lock(stripe.mutex);
-  if (stripe.places.contains(digest)) co_return kept;
-  stripe.recent.push_front(kept);
-  stripe.places.emplace(digest, stripe.recent.begin());
-  stripe.bytes += bytes_of(kept);
-  while (stripe.bytes > bytes_max_ / kStripes && stripe.recent.size() > 1) {
-    stripe.bytes -= bytes_of(stripe.recent.back());
-    stripe.places.erase(stripe.recent.back()->metainfo.digest);
-    stripe.recent.pop_back();
-  }
+  known_.add(digest.hex(), kept, WallTime::max(), WallTime());
   co_return kept;
 }
 

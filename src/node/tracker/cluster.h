@@ -3,13 +3,13 @@
 // Threads: any. What is passed to the constructors outlives them.
 
 #include <functional>
-#include <list>
 #include <memory>
 #include <mutex>
 #include <string>
 #include <unordered_map>
 #include <vector>
 
+#include "src/base/ttl_cache.h"
 #include "src/registry/content/store.h"
 #include "src/node/metadata/client.h"
 #include "src/core/ring/current.h"
@@ -58,30 +58,20 @@ class ClusterHolders final : public HolderDirectory {
   std::unordered_map<PeerId, Zone> zones_;
 };
 
-/// Metainfo from the blob service, with its infohash and JSON kept: least recently used out, at most about `bytes_max`.
+/// Metainfo from the blob service, with its infohash and JSON kept.
 class ClusterMetaInfo final : public MetaInfoSource {
  public:
-  ClusterMetaInfo(blobs::Service& blobs, const content::Store& store, std::size_t bytes_max = 8u << 20);
+  ClusterMetaInfo(blobs::Service& blobs, const content::Store& store);
   net::Task<std::shared_ptr<const CachedMetaInfo>> metainfo(content::Permit permit, Digest digest) override;
   net::Task<Described> describe(content::Permit permit, Digest digest, HashQuery query) override;
   net::Task<Blob> at_hand(content::Permit permit, Digest digest, std::uint64_t content_max, bool with_hashes) override;
 
  private:
-  using Kept = std::shared_ptr<const CachedMetaInfo>;
-  struct Stripe {
-    std::mutex mutex;
-    std::list<Kept> recent;  // most recently used first
-    std::unordered_map<Digest, std::list<Kept>::iterator> places;
-    std::size_t bytes = 0;
-  };
-  static constexpr std::size_t kStripes = 16;
-
   net::Task<std::shared_ptr<const CachedMetaInfo>> known_metainfo(content::Checked blob);
 
   blobs::Service& blobs_;
   const content::Store& store_;
-  const std::size_t bytes_max_;
-  std::array<Stripe, kStripes> stripes_;
+  TtlCache<std::shared_ptr<const CachedMetaInfo>> known_{CacheKind::kTrackerMetaInfo};
 };
 
 }  // namespace kraken::tracker

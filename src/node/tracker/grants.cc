@@ -9,7 +9,6 @@
 namespace kraken::tracker {
 namespace {
 
-constexpr std::size_t kMembersMax = 100'000;
 /// Agents announce every few seconds. What was found in a repository is looked up again after this.
 constexpr std::chrono::minutes kMemberKept{1};
 
@@ -20,8 +19,7 @@ Grants::Grants(MetaInfoSource& metainfo, std::shared_ptr<const net::Certificates
     : metainfo_(metainfo),
       capabilities_(std::move(certificates)),
       is_on_(std::move(is_on)),
-      repositories_of_(std::move(repositories_of)),
-      members_(kMembersMax) {}
+      repositories_of_(std::move(repositories_of)) {}
 
 net::Task<std::string> Grants::grant(const http::RequestHead& head, Announce announce) {
   if (announce.peer.complete && http::may(head, http::Verb::kPull, http::kEveryRepository)) co_return std::string();

@@ -47,7 +47,7 @@ class Grants {
   const p2p::Capabilities capabilities_;
   const std::function<bool()> is_on_;
   const RepositoriesOf repositories_of_;
-  TtlCache<InfoHash> members_;  // of blobs that a repository has, by the hash of both names
+  TtlCache<InfoHash> members_{CacheKind::kSwarmMembers};  // of blobs that a repository has, by the hash of both names
 };
 
 }  // namespace kraken::tracker

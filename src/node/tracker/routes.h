@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "src/registry/content/permit.h"
@@ -46,6 +47,7 @@ struct CachedMetaInfo {
   MetaInfo metainfo;
   InfoHash infohash;
   std::string json;
+  auto owned() const { return std::tie(metainfo.piece_sums, json); }
 };
 
 class MetaInfoSource {

@@ -41,8 +41,8 @@ class MisplacedTags {
 
   metadata::Client& metadata_;
   const backend::Backends& backends_;
-  MonotonicTime scan_at_{};                  // only the worker uses it
-  mutable TtlCache<bool> verdicts_{10'000};  // of `are_in`, by repository
+  MonotonicTime scan_at_{};                                     // only the worker uses it
+  mutable TtlCache<bool> verdicts_{CacheKind::kMisplacedTags};  // of `are_in`, by repository
   mutable std::mutex mutex_;
   Found found_;  // guarded by mutex_
 };

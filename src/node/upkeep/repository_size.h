@@ -22,7 +22,7 @@ class RepositorySizes {
 
  private:
   metadata::Client& metadata_;
-  TtlCache<RepositorySize> recent_{10'000};
+  TtlCache<RepositorySize> recent_{CacheKind::kRepositorySizes};
   std::atomic<int> scans_{0};
 };
 

@@ -5,6 +5,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "http/headers.h"
@@ -30,6 +31,7 @@ struct ReviewResult {
 
   api::AccessVerdict message() const;
   static ReviewResult of(api::AccessVerdict message);
+  auto owned() const { return std::tie(response, listable); }
 };
 
 /// POST /access/trust: the request is the SHA-256 of the agent's copy, and the response is empty if that is current.

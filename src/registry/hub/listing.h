@@ -32,7 +32,7 @@ class Listings {
 
   net::FilePool& pool_;
   net::SingleFlight<std::string, FilesPtr> loads_{32};
-  TtlCache<FilesPtr> recent_{4};
+  TtlCache<FilesPtr> recent_{CacheKind::kHubListings};
 };
 
 }  // namespace kraken::hub

@@ -1,6 +1,8 @@
 #pragma once
 // The JSON and the errors of the hub's download API. Threads: pure functions.
 
+#include <tuple>
+
 #include "http/headers.h"
 #include "src/core/artifact/files.h"
 #include "src/registry/hub/request.h"
@@ -12,6 +14,7 @@ struct Revision {
   std::string commit;  // by which clients ask for it again
   std::shared_ptr<const artifact::Files> content;
   bool is_listing = false;  // each file has a manifest of its own
+  auto owned() const { return std::tie(commit, content); }
 };
 
 /// Clients choose their exception by `code`, and show the message.

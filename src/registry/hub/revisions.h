@@ -36,11 +36,13 @@ class Revisions {
   struct Polled {
     std::string reference;  // as in Import
     WallTime at;
+    auto owned() const { return std::tie(reference); }
   };
 
   struct Lookup {
     Found found;
     std::uint64_t serial = 0;
+    auto owned() const { return std::tie(found.revision); }
   };
 
   /// Whether the request has not shared this lookup before. From now on it has.
@@ -57,10 +59,10 @@ class Revisions {
   Imports& imports_;
   Listings listings_;
   // Clients make two requests for each file. These keep them from reaching a node.
-  TtlCache<std::shared_ptr<const Revision>> by_commit_{32};
-  TtlCache<Polled> polled_{10'000};
-  TtlCache<Lookup> by_branch_{32};
-  TtlCache<bool> sharing_{10'000};  // by a lookup's serial and a request
+  TtlCache<std::shared_ptr<const Revision>> by_commit_{CacheKind::kHubCommits};
+  TtlCache<Polled> polled_{CacheKind::kHubPolls};
+  TtlCache<Lookup> by_branch_{CacheKind::kHubBranches};
+  TtlCache<bool> sharing_{CacheKind::kHubSharedLookups};  // by a lookup's serial and a request
   std::atomic<std::uint64_t> lookups_{0};
 };
 

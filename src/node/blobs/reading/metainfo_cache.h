@@ -1,14 +1,11 @@
 #pragma once
-// Metainfo of the blobs asked for last, parsed and as JSON. Bounded by bytes, least
-// recently used goes. Threads: any.
+// Metainfo of the blobs that were asked for last, parsed and as JSON. Threads: any.
 
-#include <cstdint>
-#include <list>
 #include <memory>
 #include <mutex>
 #include <string>
-#include <unordered_map>
 
+#include "src/base/ttl_cache.h"
 #include "src/core/digest.h"
 #include "src/core/torrent_info.h"
 
@@ -18,26 +15,19 @@ struct CachedMetaInfo {
   MetaInfo metainfo;
   std::string json;
   std::vector<PieceHash> hashes;  // all, or none
+  auto owned() const { return std::tie(metainfo.piece_sums, json, hashes); }
 };
 
 class MetaInfoCache {
  public:
-  explicit MetaInfoCache(std::size_t bytes_max) : bytes_max_(bytes_max) {}
-  /// nullptr where it is not there.
-  std::shared_ptr<const CachedMetaInfo> get(const Digest& digest);
+  /// Null if it is not there.
+  std::shared_ptr<const CachedMetaInfo> get(const Digest& digest) const;
+  /// Without `hashes`, it keeps those that it has.
   std::shared_ptr<const CachedMetaInfo> put(MetaInfo metainfo, std::vector<PieceHash> hashes = {});
 
  private:
-  struct Entry {
-    std::shared_ptr<const CachedMetaInfo> value;
-    std::size_t bytes = 0;
-    std::list<Digest>::iterator used;
-  };
-  std::mutex mutex_;
-  const std::size_t bytes_max_;
-  std::size_t bytes_ = 0;
-  std::list<Digest> order_;  // most recent first
-  std::unordered_map<Digest, Entry> entries_;
+  std::mutex replacing_;
+  TtlCache<std::shared_ptr<const CachedMetaInfo>> entries_{CacheKind::kMetaInfo};
 };
 
 }  // namespace kraken::blobs

@@ -77,6 +77,7 @@ class BackendImporter {
   struct Lookup {
     Result<Digest> digest;
     bool is_late = false;  // its first caller had given up, so it also answers later ones
+    auto owned() const { return std::tie(digest); }
   };
   /// The backend's value. Concurrent callers share one request, which continues after they time out.
   net::Task<Digest> look_up(const backend::Place& place, QualifiedTag name, std::optional<Digest> current,
@@ -118,10 +119,10 @@ class BackendImporter {
   UpstreamLists& lists_;
   const std::function<net::Task<>(Repository, Digest)> fetch_blob_;
   const Duration upstream_ttl_;
-  TtlCache<std::optional<Digest>> resolved_{10'000};  // by repository:tag
-  TtlCache<Lookup> lookups_{10'000};                  // the same, and the catalog's value
-  TtlCache<bool> scanned_{10'000};                    // by backend and prefix
-  TtlCache<bool> warned_{1000};                       // by repository:tag
+  TtlCache<std::optional<Digest>> resolved_{CacheKind::kResolvedTags};  // by repository:tag
+  TtlCache<Lookup> lookups_{CacheKind::kLateLookups};                   // the same, and the catalog's value
+  TtlCache<bool> scanned_{CacheKind::kScannedPrefixes};                 // by backend and prefix
+  TtlCache<bool> warned_{CacheKind::kWarnedTags};                       // by repository:tag
   UpstreamTags upstream_tags_{scope_};
   blobs::Runs runs_;
   net::WorkerScope scope_;  // last

@@ -41,7 +41,7 @@ class UpstreamTags {
   net::Task<> send(std::string name, Request request, std::shared_ptr<Round> round);
 
   net::Scope& scope_;
-  TtlCache<MonotonicTime> turns_{100'000};  // when a tag's next request may begin; gone once it may
+  TtlCache<MonotonicTime> turns_{CacheKind::kTagTurns};  // when a tag's next request may begin; gone once it may
   blobs::Runs rounds_;
 };
 

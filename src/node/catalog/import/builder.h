@@ -44,8 +44,9 @@ class Builder {
   net::FilePool& pool_;
   backend::Slots lists_{8};
   backend::Slots builds_{16};
-  backend::Slots downloads_{8};      // each holds a file in memory
-  TtlCache<Digest> stored_{50'000};  // by git hash and repository: for the next attempt, and the next commit
+  backend::Slots downloads_{8};  // each holds a file in memory
+  TtlCache<Digest> stored_{
+      CacheKind::kHubStoredFiles};  // by git hash and repository: for the next attempt, and the next commit
 };
 
 }  // namespace kraken::hub

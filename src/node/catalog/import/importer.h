@@ -86,16 +86,16 @@ class Importer final : public Imports, public backend::HubCatalog {
 
   const Deps deps_;
   Builder builder_{deps_.catalog, deps_.blobs, deps_.pool};
-  TtlCache<std::string> spellings_{1000};                       // by repository
-  TtlCache<bool> at_hub_{1000};                                 // repositories that lacked only a revision
-  TtlCache<bool> importing_{1000};                              // branches whose current commit is being imported
-  TtlCache<Result<Digest>> built_{1000};                        // by commit tag, briefly
-  TtlCache<std::shared_ptr<const artifact::Files>> files_{16};  // by manifest
-  TtlCache<bool> removed_{10'000};                              // commits that the hub no longer has
-  TtlCache<FilesPtr> listed_{4};                                // by ID: the files of `main`
+  TtlCache<std::string> spellings_{CacheKind::kHubSpellings};    // by repository
+  TtlCache<bool> at_hub_{CacheKind::kHubRepositories};           // repositories that lacked only a revision
+  TtlCache<bool> importing_{CacheKind::kHubImports};             // branches whose current commit is being imported
+  TtlCache<Result<Digest>> built_{CacheKind::kHubBuiltCommits};  // by commit tag, briefly
+  TtlCache<FilesPtr> files_{CacheKind::kHubManifestFiles};       // by manifest
+  TtlCache<bool> removed_{CacheKind::kHubRemovedCommits};        // commits that the hub no longer has
+  TtlCache<FilesPtr> listed_{CacheKind::kHubMainFiles};          // by ID: the files of `main`
   Listings listings_{deps_.pool};
-  UpstreamReads descriptions_{256, std::chrono::minutes(5), std::chrono::days(30)};
-  UpstreamReads excerpts_{64, std::chrono::seconds(10), std::chrono::seconds(10)};
+  UpstreamReads descriptions_{CacheKind::kHubDescriptions, 256, std::chrono::minutes(5), std::chrono::days(30)};
+  UpstreamReads excerpts_{CacheKind::kHubExcerpts, 64, std::chrono::seconds(10), std::chrono::seconds(10)};
   blobs::Runs runs_;
   net::WorkerScope scope_;  // last
 };

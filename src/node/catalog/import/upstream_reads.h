@@ -9,8 +9,8 @@ namespace kraken::hub {
 class UpstreamReads {
  public:
   /// After `fresh_for`, a response is used only if the hub fails.
-  UpstreamReads(std::size_t count_max, Duration fresh_for, Duration keep_for)
-      : fresh_for_(fresh_for), keep_for_(keep_for), reads_(count_max), responses_(count_max) {}
+  UpstreamReads(CacheKind kind, std::size_t reads_max, Duration fresh_for, Duration keep_for)
+      : fresh_for_(fresh_for), keep_for_(keep_for), reads_(reads_max), responses_(kind) {}
 
   net::Task<std::string> get(const std::string& key, net::Task<std::string> read) {
     return reads_.run(key, find_or_read(key, std::move(read)));
@@ -20,6 +20,7 @@ class UpstreamReads {
   struct Response {
     Result<std::string> body;
     WallTime fresh_until;
+    auto owned() const { return std::tie(body); }
   };
   net::Task<std::string> find_or_read(std::string key, net::Task<std::string> read);
 
