@@ -3,23 +3,17 @@
 // Threads: not on a loop.
 
 #include <optional>
-#include <vector>
 
+#include "tools/client/layout_index.h"
 #include "tools/client/transfer.h"
 
 namespace kraken::client {
 
 bool is_layout(const std::filesystem::path& directory);
 
-/// An image of a layout, by the names under which it was pulled. Either may be empty.
-struct LayoutImage {
-  Digest digest;
-  std::string repository, tag;
-};
-/// Without signatures and other attachments, in the order in which they were added.
-Result<std::vector<LayoutImage>> images_in(const std::filesystem::path& layout);
-/// With its attachments.
-Result<> push_layout_image(Transfer transfer, const Digest& image, const std::string& reference);
+/// With its attachments. `layout` is what `transfer.root` contains.
+Result<> push_layout_image(Transfer transfer, const LayoutContents& layout, const Digest& image,
+                           const std::string& reference);
 /// The image that choose_image finds. Returns its digest.
 Result<Digest> push_layout(Transfer transfer, const std::string& reference, const std::string& selected);
 

@@ -280,13 +280,13 @@ Result<Digest> load_image(const ImageName& image, const std::string& runtime) {
 
 /// `arguments.to` is a host, and perhaps a prefix for the images' own names.
 Result<> push_all(const PushArguments& arguments, Printer& out) {
-  KR_TRY(const auto images, client::images_in(arguments.from));
+  KR_TRY(const client::LayoutContents layout, client::read_layout(arguments.from));
   const std::string prefix(trim_end(arguments.to, "/"));
   std::string_view address = prefix;
   client::take_scheme(address);
   std::vector<std::string> names;
   std::map<std::string, Digest> digests;  // by name
-  for (const client::LayoutImage& one : images) {
+  for (const client::LayoutImage& one : layout.images) {
     if (one.repository.empty() && !address.contains('/') && arguments.host.empty())
       return fail(Code::kInvalidArgument,
                   "the layout has no name for {}; name a repository after the host, as in {}/team/app",
@@ -303,7 +303,7 @@ Result<> push_all(const PushArguments& arguments, Printer& out) {
     KR_TRY(const auto registry,
            connect_registry(image.registry, image.repository, net::Servers::kNamed, kResponseTimeout));
     Progress progress("push");
-    KR_CHECK(client::push_layout_image({*registry, progress, arguments.from}, digest, image.reference));
+    KR_CHECK(client::push_layout_image({*registry, progress, arguments.from}, layout, digest, image.reference));
     progress.finish();
     out.print("{} {}\n", digest.str(), name);
   }

@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "src/base/json.h"
 #include "src/base/log.h"
+#include "src/core/manifest.h"
 #include "src/node/catalog/backends/backend_importer.h"
 #include "src/node/metadata/aliases.h"
 #include "src/node/metadata/available.h"
@@ -13,8 +15,6 @@
 namespace kraken::catalog {
 
 namespace {
-
-constexpr std::size_t kFallbackMax = 1000;  // entries of a fallback tag that are looked at
 
 std::string text_of(const nlohmann::json& object, const char* name) {
   const auto found = object.find(name);
@@ -50,11 +50,12 @@ net::Task<std::optional<std::vector<registry::Referrer>>> in_fallback_tag(Catalo
   if (!content && (co_await catalog.is_absent_locally(repository, *tag)).value_or(false)) co_return std::nullopt;
   if (!content) co_return std::unexpected(content.error());
   if (!stale) stale = content->stale;
-  const nlohmann::json index = nlohmann::json::parse(content->body, nullptr, false);
+  const nlohmann::json index = json_or_null(content->body);
   const auto entries = index.is_object() ? index.find("manifests") : index.end();
   if (!index.is_object() || entries == index.end() || !entries->is_array()) co_return found;
+  if (entries->size() > kManifestReferencesMax)
+    co_return fail(Code::kTooLarge, "the tag {} exceeds the limit of {} referrers", tag->str(), kManifestReferencesMax);
   for (const nlohmann::json& entry : *entries) {
-    if (found.size() >= kFallbackMax) break;
     if (!entry.is_object()) continue;
     const auto name = DigestName::parse(text_of(entry, "digest"));
     if (!name) continue;
@@ -96,7 +97,8 @@ net::Task<std::optional<registry::Staleness>> judge_list(Catalog& catalog, Repos
     if (noted && !problem) std::ignore = co_await client.propose(state::NoteReferrersCached{repository, subject.key()});
   }
   if (!problem) co_return std::nullopt;
-  co_return fail(Code::kUnavailable, "the referrers of {} are unknown: {}", subject.str(), problem->detail);
+  const Code code = problem->code == Code::kTooLarge ? Code::kTooLarge : Code::kUnavailable;
+  co_return fail(code, "the referrers of {} are unknown: {}", subject.str(), problem->detail);
 }
 
 /// Adds those of `others` that belong on the page, which begins after `after`.

@@ -12,7 +12,6 @@ namespace {
 
 using metadata::state::TaskKind;
 
-constexpr int kTagPagesMax = 100;
 constexpr std::uint32_t kTagPage = 1000;
 constexpr Duration kJustLeading = std::chrono::seconds(10);
 /// A remote that was just added is in one node's configuration before it is in another's.
@@ -172,7 +171,7 @@ net::Task<bool> Replication::may_go(Value value, const Remote& remote) const {
   const metadata::ShardId shard = client.shards().of(value.repository);
   const auto matches = [&](const auto& one) { return remote.matches(value.repository, one.tag.str()); };
   auto tags = tag_pages(client, value.repository, kTagPage);
-  for (int page = 0; page < kTagPagesMax && tags.has_next(); ++page) {
+  while (tags.has_next()) {
     KR_CO_TRY(const auto found, co_await tags.next());
     if (std::ranges::any_of(found.tags, matches)) co_return true;
   }
@@ -180,7 +179,7 @@ net::Task<bool> Replication::may_go(Value value, const Remote& remote) const {
   // The tags that took it there may have been deleted too.
   metadata::Pages deleted(client, shard, metadata::state::ListDeletedTags{value.repository, {}, {}},
                           metadata::Read::kLinearizable);
-  for (int page = 0; page < kTagPagesMax && deleted.has_next(); ++page) {
+  while (deleted.has_next()) {
     KR_CO_TRY(const auto found, co_await deleted.next());
     if (std::ranges::any_of(found.tags, matches)) co_return true;
   }

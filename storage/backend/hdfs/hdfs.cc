@@ -8,13 +8,14 @@
 #include "src/net/dial.h"
 #include "src/net/tls.h"
 #include "storage/backend/http_service.h"
+#include "storage/backend/listing_bounds.h"
 
 namespace kraken::backend {
 namespace {
 
 using namespace std::chrono_literals;
 
-constexpr int kPagesMax = 10'000;
+constexpr std::uint64_t kWalkedMax = 1'000'000;  // files and directories below a prefix
 constexpr int kMovesMax = 3;
 constexpr std::uint64_t kAbandonedAfterMs = 24 * 3600 * 1000;
 constexpr Duration kTidyEvery = 24h;
@@ -121,20 +122,22 @@ net::Task<std::vector<std::string>> Hdfs::list(std::string prefix, std::size_t l
   };
   std::vector<std::string> keys;
   std::vector<Place> left{{prefix, ""}};
-  for (int pages = 0; !left.empty() && keys.size() < limit; ++pages) {
-    if (pages == kPagesMax)
-      co_return fail(Code::kTooLarge, "too many directories ({} or more) under {}", kPagesMax, prefix);
+  for (ListingBounds bounds(ListingBounds::Limits{.items = kWalkedMax}); !left.empty() && keys.size() < limit;) {
     const Place place = std::move(left.back());
     left.pop_back();
     KR_CO_TRY(const hdfs_json::Listing found, co_await listing(place.folder, place.after));
     if (!found.next.empty()) left.push_back({place.folder, found.next});
+    std::uint64_t bytes = 0;
     for (const hdfs_json::Status& entry : found.entries) {
+      bytes += place.folder.size() + entry.name.size();
       if (entry.is_folder) {
         left.push_back({fmt::format("{}{}/", place.folder, entry.name), ""});
       } else if (keys.size() < limit) {
         keys.push_back(place.folder + entry.name);
       }
     }
+    // Reaching the end of an empty directory is progress too.
+    KR_CO_CHECK(bounds.add_page(found.entries.size() + (found.next.empty() ? 1U : 0U), bytes, prefix));
   }
   co_return keys;
 }
@@ -144,16 +147,17 @@ net::Task<std::vector<std::string>> Hdfs::names(std::string prefix, std::string 
   const std::string begin = prefix.substr(folder.size());  // of the names in it
   std::vector<std::string> out;
   std::string next = begin + after;
-  for (int pages = 0; pages < kPagesMax; ++pages) {
+  for (ListingBounds bounds;;) {
     KR_CO_TRY(const hdfs_json::Listing found, co_await listing(folder, next));
+    std::uint64_t bytes = 0;
     for (const hdfs_json::Status& entry : found.entries) {
       if (out.size() == limit || !entry.name.starts_with(begin)) co_return out;  // no later name does either
-      out.push_back(entry.name.substr(begin.size()));
+      bytes += out.emplace_back(entry.name.substr(begin.size())).size();
     }
+    KR_CO_CHECK(bounds.add_page(found.entries.size(), bytes, folder));
     next = found.next;
     if (next.empty()) co_return out;
   }
-  co_return fail(Code::kProtocol, "the listing of {} has too many pages", folder);
 }
 
 net::Task<void> Hdfs::write(std::string key, File file) {

@@ -2,18 +2,20 @@
 
 #include <nlohmann/json.hpp>
 
+#include "src/base/json.h"
 #include "src/base/text.h"
-#include "src/core/json_shape.h"
 #include "src/core/json_text.h"
 #include "storage/backend/http_service.h"
+#include "storage/backend/listing_bounds.h"
 #include "storage/backend/secret_file.h"
 
 namespace kraken::backend {
 namespace {
 
-constexpr std::size_t kHubJsonBytesMax = 64 << 20;
-constexpr std::size_t kHubJsonDepthMax = 64;
-constexpr int kTreePagesMax = 2000;
+constexpr std::string_view kUnusedMembers[] = {"siblings", "spaces"};
+constexpr JsonLimits kHubJsonLimits{.bytes = 64 << 20, .depth = 64, .skipped = kUnusedMembers};
+/// Directories are entries too. The bytes are those of the files' paths and hashes.
+constexpr ListingBounds::Limits kTreeLimits{.items = 2'000'000, .bytes = 128 << 20, .idle_pages = 1000};
 constexpr std::chrono::minutes kRedirectTtl{10};
 constexpr std::string_view kDatasets = "datasets/";
 
@@ -26,15 +28,10 @@ std::string file_target(const HubRevision& revision, std::string_view path) {
 }
 
 net::Task<nlohmann::json> read_hub_json(http::ClientResponse& response, net::FilePool& pool) {
-  KR_CO_TRY(const std::string body, co_await response.read_all(kHubJsonBytesMax));
-  if (json_shape(body).depth > kHubJsonDepthMax) co_return fail(Code::kProtocol, "the hub's JSON is nested too deep");
-  const auto is_wanted = [](int depth, nlohmann::json::parse_event_t event, const nlohmann::json& value) {
-    return depth != 1 || event != nlohmann::json::parse_event_t::key || (value != "siblings" && value != "spaces");
-  };
-  co_return co_await pool.run([&]() -> Result<nlohmann::json> {
-    return body.starts_with('[') ? nlohmann::json::parse(body, nullptr, false)
-                                 : nlohmann::json::parse(body, is_wanted, false);
-  });
+  KR_CO_TRY(const std::string body, co_await response.read_all(kHubJsonLimits.bytes));
+  auto parsed = co_await pool.run([&body] { return parse_json(body, kHubJsonLimits); });
+  if (!parsed) co_return std::unexpected(parsed.error().within("the hub's response"));
+  co_return parsed;
 }
 
 /// Only the query is used: a mirror's links may lead past it to the hub. Empty after the last page.
@@ -95,7 +92,8 @@ net::Task<http::ClientResponse> HubClient::send(http::ClientRequest request) {
   KR_CO_TRY(response, co_await follow(client_, request, std::move(response), options_.elsewhere));
   if (const WallTime now = system_clock().wall();
       is_redirected && response.status / 100 == 2 && !request.headers.has("Authorization"))
-    redirects_->add(target, request, now + kRedirectTtl, now);
+    redirects_->add(target, request, heap_bytes(std::tie(request.host, request.target, request.headers)),
+                    now + kRedirectTtl, now);
   if (response.status == 429) co_return co_await accept(std::move(response), "");
   if (response.status != 401 || !request.headers.has("Authorization") || response.headers.has("X-Error-Code"))
     co_return std::move(response);
@@ -148,17 +146,19 @@ net::Task<std::string> HubClient::describe(HubRevision revision) {
 net::Task<std::vector<HubFile>> HubClient::list(HubRevision revision, std::size_t count_max) {
   std::vector<HubFile> files;
   std::string query = "?recursive=true";
-  for (int page = 0; !query.empty() && files.size() <= count_max; ++page) {
-    if (page == kTreePagesMax) co_return fail(Code::kTooLarge, "{} has too many pages of files", revision.id);
+  for (ListingBounds bounds(kTreeLimits); !query.empty() && files.size() <= count_max;) {
     KR_CO_TRY(auto response, co_await get(api_path(revision.id) + "/tree/" + revision.commit + query));
     KR_CO_TRY(response, co_await accept(std::move(response), revision.id));
     KR_CO_TRY(auto entries, co_await read_hub_json(response, files_));
     if (!entries.is_array()) co_return fail(Code::kProtocol, "the hub returned an invalid list of files");
+    std::uint64_t bytes = 0;
     for (nlohmann::json& entry : entries) {
       if (text_at(entry, "type") != "file") continue;
       KR_CO_TRY(HubFile file, parse_tree_file(entry));
+      bytes += file.path.size() + file.git_hash.size();
       files.push_back(std::move(file));
     }
+    KR_CO_CHECK(bounds.add_page(entries.size(), bytes, "of the files of " + revision.id));
     KR_CO_TRY(query, next_query(response.headers));
   }
   co_return files;

@@ -68,7 +68,7 @@ class HubClient {
   net::FilePool& files_;
   const Options options_;
   using Redirects = TtlCache<http::ClientRequest>;  // by the target at the hub
-  const std::shared_ptr<Redirects> redirects_ = std::make_shared<Redirects>(256);
+  const std::shared_ptr<Redirects> redirects_ = std::make_shared<Redirects>(CacheKind::kHubRedirects);
 };
 
 }  // namespace kraken::backend

@@ -248,7 +248,9 @@ net::Task<std::vector<std::string>> Redis::list(std::string prefix, std::size_t 
   for (const net::HostPort& master : masters) {
     std::string cursor = "0";
     do {
-      if (++scans > kScansMax) co_return fail(Code::kTooLarge, "redis: too many keys to scan for prefix {}", prefix);
+      if (++scans > kScansMax)
+        co_return fail(Code::kTooLarge, "redis: the list {} exceeds the limit of {} scans of {} keys", prefix,
+                       kScansMax, kKeysAScan);
       RedisCommand scan{.words = {"SCAN", cursor, "MATCH", pattern, "COUNT", std::string(kKeysAScan)}};
       KR_CO_TRY(const Reply reply, co_await servers_.ask_node(master, std::move(scan)));
       if (reply.items.size() != 2) co_return fail(Code::kProtocol, "redis: malformed SCAN reply");

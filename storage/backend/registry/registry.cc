@@ -15,12 +15,13 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::size_t kListBytesMax = 8 << 20;
-constexpr int kListPagesMax = 1000;
-constexpr int kReferrerPagesMax = 100;
+constexpr ListingBounds::Limits kListLimits{.items = kUpstreamNamesMax, .bytes = 256 << 20, .idle_pages = 1000};
+/// Some registries send all tags in one page, and Google's adds details about every manifest.
+constexpr std::string_view kTagDetails[] = {"manifest", "child"};
+constexpr JsonLimits kTagPageLimits{.bytes = 32 << 20, .values = 2 * kUpstreamNamesMax, .skipped = kTagDetails};
 constexpr std::size_t kTagsPerPage = 1000;
-constexpr std::size_t kTagsMax = 200'000;
-constexpr Duration kTagListTtl = 1min;
+constexpr std::size_t kLongListMin = 5000;
+constexpr Duration kListKeptFor = 1min;
 
 constexpr std::string_view kManifests = "/manifests/";
 
@@ -43,6 +44,10 @@ bool hides_repository(const http::ClientResponse& response) {
   return std::ranges::any_of(
       parse_challenges(response.headers.get("WWW-Authenticate").value_or("")),
       [](const Challenge& one) { return one.scheme == "bearer" && one.value("error") != "invalid_token"; });
+}
+
+bool means_no_list(Code code) {
+  return code == Code::kNotFound || code == Code::kUnsupported || code == Code::kInvalidArgument;
 }
 
 std::unexpected<Error> only_read() { return fail(Code::kUnsupported, "an upstream registry is read-only"); }
@@ -180,71 +185,92 @@ net::Task<std::unique_ptr<Download>> Registry::open_range(std::string key, std::
   co_return co_await range_of(std::move(response), offset);
 }
 
+// Registries differ in the order of names and in the meaning of `last`, so the whole list is read.
 net::Task<std::vector<std::string>> Registry::names(std::string prefix, std::string after, std::size_t limit) {
-  auto listing =
-      prefix.ends_with("/tags/") ? tags(prefix, after, limit) : referrers(prefix.substr(0, prefix.size() - 1));
-  KR_CO_TRY(auto names, co_await std::move(listing));
-  std::erase_if(names, [&](const std::string& name) { return name <= after; });
-  std::ranges::sort(names);
-  names.erase(std::unique(names.begin(), names.end()), names.end());
-  if (names.size() > limit) names.resize(limit);
-  co_return names;
-}
-
-// Registries differ in the order of tags and in the meaning of `last`, so the whole list is read. It is kept for the
-// caller's next pages, and so that an interrupted listing can continue.
-net::Task<std::vector<std::string>> Registry::tags(std::string prefix, std::string after, std::size_t limit) {
-  auto list = tag_lists_.find(prefix, system_clock().wall()).value_or(nullptr);
-  const bool is_partial = list != nullptr && !list->next.empty();
-  if (list == nullptr || is_partial || after.empty()) {
-    const auto fresh = std::make_shared<TagList>(
-        is_partial ? *list : TagList{.tags = {}, .next = fmt::format("{}list?n={}", prefix, kTagsPerPage)});
-    const int pages_before = fresh->pages;
-    const auto completed = co_await complete(*fresh);
-    const WallTime now = system_clock().wall();
-    if (fresh->pages > pages_before) tag_lists_.add(prefix, fresh, now + kTagListTtl, now);
-    KR_CO_CHECK(completed);
-    list = fresh;
+  auto list = lists_.find(prefix, system_clock().wall()).value_or(nullptr);
+  const bool is_interrupted = list != nullptr && !list->next.empty();
+  const bool is_read_now = list == nullptr || is_interrupted || after.empty();
+  if (is_read_now) {
+    if (!is_interrupted) list.reset();
+    KR_CO_TRY(list, co_await whole_list(prefix, list));
   }
-  std::vector<std::string> names;
-  for (auto at = list->tags.upper_bound(after); at != list->tags.end() && names.size() < limit; ++at)
-    names.push_back(*at);
-  co_return names;
+  std::vector<std::string> found;
+  for (auto at = list->names.upper_bound(after); at != list->names.end() && found.size() < limit; ++at)
+    found.push_back(*at);
+  if (found.size() < limit) {
+    lists_.remove(prefix);
+  } else if (is_read_now) {
+    const WallTime now = system_clock().wall();
+    lists_.add(prefix, list, now + kListKeptFor, now);
+  }
+  co_return found;
 }
 
-net::Task<void> Registry::complete(TagList& list) {
-  const std::string& host = client_.options().address.host;
-  for (; !list.next.empty(); ++list.pages) {
-    if (list.pages == kListPagesMax || list.tags.size() > kTagsMax)
-      co_return fail(Code::kTooLarge, "{} lists too many tags", host);
-    const std::string key = list.next;
-    KR_CO_TRY(auto response, co_await get(http::Method::kGet, key, {}));
-    KR_CO_TRY(const std::string body, co_await response.read_all(kListBytesMax));
-    const auto page = parse_message<TagPage>(body);
-    if (!page) co_return fail(Code::kProtocol, "{} returned an invalid tag list", host);
-    const std::size_t before = list.tags.size();
-    for (const auto& tag : page->tags.value)
-      if (TagName::parse(tag.value)) list.tags.insert(tag.value);
-    list.next = next_page(key, response);
-    // The Link header is optional.
-    if (list.next.empty() && list.tags.size() - before == kTagsPerPage &&
-        std::ranges::is_sorted(page->tags.value, {}, &Lenient<std::string>::value))
-      list.next = fmt::format("{}?n={}&last={}", key.substr(0, key.find('?')), kTagsPerPage, *list.tags.rbegin());
+net::Task<std::shared_ptr<const Registry::NameList>> Registry::whole_list(std::string prefix,
+                                                                          std::shared_ptr<const NameList> begun) {
+  const std::string first = prefix.ends_with("/tags/") ? fmt::format("{}list?n={}", prefix, kTagsPerPage)
+                                                       : prefix.substr(0, prefix.size() - 1);
+  const auto list = std::make_shared<NameList>(
+      begun != nullptr ? *begun : NameList{.names = {}, .next = first, .bounds = ListingBounds(kListLimits)});
+  const std::size_t before = list->names.size();
+  const auto completed = co_await complete(prefix, *list);
+  if (completed) co_return std::shared_ptr<const NameList>(list);
+  const Code code = completed.error().code;
+  if (code == Code::kTooLarge || code == Code::kProtocol) {
+    lists_.remove(prefix);
+  } else if (list->names.size() > before) {
+    const WallTime now = system_clock().wall();
+    lists_.add(prefix, list, now + kListKeptFor, now);
+  }
+  co_return std::unexpected(completed.error());
+}
+
+net::Task<void> Registry::complete(std::string prefix, NameList& list) {
+  std::optional<Slots::Slot> slot;
+  while (!list.next.empty()) {
+    if (!slot && list.names.size() >= kLongListMin) {
+      KR_CO_TRY(slot, co_await long_listings_.take());
+    }
+    auto page = prefix.ends_with("/tags/") ? add_tags(list) : add_referrers(list);
+    const auto added = co_await std::move(page);
+    // These would say that there is no list, although a part of it has come.
+    if (!added && !list.names.empty() && means_no_list(added.error().code))
+      co_return std::unexpected(added.error().as(Code::kProtocol).within("a later page of the list"));
+    KR_CO_CHECK(added);
   }
   co_return Result<>();
 }
 
-net::Task<std::vector<std::string>> Registry::referrers(std::string key) {
-  std::vector<std::string> names;
-  for (int page = 0; page < kReferrerPagesMax && !key.empty(); ++page) {
-    KR_CO_TRY(auto response, co_await get(http::Method::kGet, key, {}));
-    KR_CO_TRY(const std::string body, co_await response.read_all(kManifestBytesMax));
-    KR_CO_TRY(const auto index, Manifest::parse(body, media_type::kOciIndex));
-    for (const Descriptor& referrer : index.references)
-      if (!referrer.sha512) names.push_back(referrer.digest.hex());
-    key = next_page(key, response);
-  }
-  co_return names;
+net::Task<void> Registry::add_tags(NameList& list) {
+  const std::string key = list.next;
+  const std::string path = key.substr(0, key.find('?'));
+  KR_CO_TRY(auto response, co_await get(http::Method::kGet, key, {}));
+  KR_CO_TRY(const std::string body, co_await response.read_all(kTagPageLimits.bytes));
+  const auto page = parse_message<TagPage>(body, kTagPageLimits);
+  if (!page)
+    co_return std::unexpected(page.error().within(client_.options().address.host + " returned an invalid tag list"));
+  const std::size_t before = list.names.size();
+  for (const auto& tag : page->tags.value)
+    if (TagName::parse(tag.value)) list.names.insert(tag.value);
+  const std::size_t added = list.names.size() - before;
+  list.next = next_page(key, response);
+  // The Link header is optional.
+  if (list.next.empty() && added == kTagsPerPage &&
+      std::ranges::is_sorted(page->tags.value, {}, &Lenient<std::string>::value))
+    list.next = fmt::format("{}?n={}&last={}", path, kTagsPerPage, *list.names.rbegin());
+  co_return list.bounds.add_page(added, body.size(), path);
+}
+
+net::Task<void> Registry::add_referrers(NameList& list) {
+  const std::string key = list.next;
+  KR_CO_TRY(auto response, co_await get(http::Method::kGet, key, {}));
+  KR_CO_TRY(const std::string body, co_await response.read_all(kManifestBytesMax));
+  KR_CO_TRY(const auto index, Manifest::parse(body, media_type::kOciIndex));
+  const std::size_t before = list.names.size();
+  for (const Descriptor& referrer : index.references)
+    if (!referrer.sha512) list.names.insert(referrer.digest.hex());
+  list.next = next_page(key, response);
+  co_return list.bounds.add_page(list.names.size() - before, body.size(), key.substr(0, key.find('?')));
 }
 
 net::Task<std::vector<std::string>> Registry::list(std::string, std::size_t) { co_return only_read(); }

@@ -8,7 +8,9 @@
 
 #include "src/base/ttl_cache.h"
 #include "storage/backend/backend.h"
+#include "storage/backend/listing_bounds.h"
 #include "storage/backend/registry/registry_client.h"
+#include "storage/backend/slots.h"
 
 namespace kraken::backend {
 
@@ -38,10 +40,11 @@ class Registry final : public Backend {
   RegistryClient& client() { return client_; }
 
  private:
-  struct TagList {
-    std::set<std::string> tags;
+  struct NameList {
+    std::set<std::string> names;
     std::string next;  // the key of the next page; empty once the list is complete
-    int pages = 0;
+    ListingBounds bounds;
+    auto owned() const { return std::tie(names, next); }
   };
 
   /// A 2xx response. `if_hidden` marks the kNotFound for something that may exist: it is denied, or no registry
@@ -53,12 +56,15 @@ class Registry final : public Backend {
                                                    Refused if_hidden);
   net::Task<http::ClientResponse> accept(http::ClientResponse response, Refused if_hidden);
   net::Task<std::string> tag(std::string key);
-  net::Task<std::vector<std::string>> tags(std::string prefix, std::string after, std::size_t limit);
-  net::Task<void> complete(TagList& list);
-  net::Task<std::vector<std::string>> referrers(std::string key);
+  net::Task<std::shared_ptr<const NameList>> whole_list(std::string prefix, std::shared_ptr<const NameList> begun);
+  net::Task<void> complete(std::string prefix, NameList& list);
+  net::Task<void> add_tags(NameList& list);
+  net::Task<void> add_referrers(NameList& list);
 
   RegistryClient client_;
-  TtlCache<std::shared_ptr<const TagList>> tag_lists_{16};  // by repository
+  Slots long_listings_{4};  // bounds the memory of those that are being read
+  /// By prefix: lists that were interrupted, or that a caller has not read to their end.
+  TtlCache<std::shared_ptr<const NameList>> lists_{CacheKind::kUnfinishedLists};
 };
 
 }  // namespace kraken::backend

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "http/url.h"
+#include "src/base/json.h"
 #include "src/base/number.h"
 #include "src/base/text.h"
 
@@ -54,7 +55,9 @@ net::Task<std::vector<std::string>> TestFs::list(std::string prefix, std::size_t
     co_return keys;
   if (!response) co_return std::unexpected(std::move(response).error());
   KR_CO_TRY(const std::string body, co_await response->read_all(kListBytesMax));
-  const auto names = nlohmann::json::parse(body, nullptr, false);
+  const auto parsed = parse_json(body);
+  if (!parsed) co_return std::unexpected(parsed.error().within("the listing of " + prefix));
+  const nlohmann::json& names = *parsed;
   if (!names.is_array() && !names.is_null())
     co_return fail(Code::kProtocol, "the listing of {} is not a JSON array", prefix);
   // It also lists whole keys, as plain text. Ours lists paths below the directory.

@@ -5,6 +5,7 @@
 #include "src/base/log.h"
 #include "src/net/deadline.h"
 #include "storage/backend/backends.h"
+#include "storage/backend/listing_bounds.h"
 
 namespace kraken::catalog {
 namespace {
@@ -17,7 +18,6 @@ constexpr Duration kRetryAfter = 15s;
 constexpr Duration kListingMax = 30min;
 constexpr Duration kKeptFor = std::chrono::days(30);
 constexpr std::size_t kPage = 1000;
-constexpr std::size_t kNamesMax = 200'000;
 constexpr std::size_t kShortMax = 100;
 
 MonotonicTime now() { return system_clock().monotonic(); }
@@ -30,14 +30,13 @@ bool means_no_list(Code code, std::string_view prefix) {
 
 net::Task<UpstreamList> fetch(const backend::Place& place, std::string prefix) {
   const auto all = std::make_shared<std::vector<std::string>>();
-  while (all->size() <= kNamesMax) {
-    auto names = co_await place.backend->names(prefix, all->empty() ? "" : all->back(), kPage);
-    if (!names && all->empty() && means_no_list(names.error().code, prefix)) co_return UpstreamList{all, false};
-    if (!names) co_return std::unexpected(std::move(names).error());
-    all->insert(all->end(), names->begin(), names->end());
-    if (names->size() < kPage) co_return UpstreamList{all};
-  }
-  co_return fail(Code::kTooLarge, "the list has more than {} names", kNamesMax);
+  auto names = co_await place.backend->names(prefix, "", backend::kUpstreamNamesMax + 1);
+  if (!names && means_no_list(names.error().code, prefix)) co_return UpstreamList{all, false};
+  KR_CO_TRY(*all, std::move(names));
+  if (all->size() > backend::kUpstreamNamesMax)
+    co_return fail(Code::kTooLarge, "the list {} exceeds the limit of {} entries", prefix, backend::kUpstreamNamesMax);
+  all->shrink_to_fit();
+  co_return UpstreamList{all};
 }
 
 }  // namespace
@@ -48,6 +47,7 @@ std::optional<UpstreamLists::Kept> UpstreamLists::find(const std::string& key) c
 }
 
 Duration UpstreamLists::period_of(const Kept& kept) const {
+  if (kept.excess) return std::max(ttl_, kRetryAfter);
   const auto pages = static_cast<Duration::rep>(kept.list.names->size() / kPage + 1);
   return std::max<Duration>(ttl_, pages * 1s);
 }
@@ -55,8 +55,8 @@ Duration UpstreamLists::period_of(const Kept& kept) const {
 void UpstreamLists::keep(const std::string& key, Kept kept) {
   const WallTime time = system_clock().wall();
   const bool is_short = kept.list.names->size() <= kShortMax;
-  (is_short ? short_ : long_).add(key, kept, time + kKeptFor, time);
-  (is_short ? long_ : short_).add(key, std::move(kept), time, time);
+  (is_short ? short_ : long_).add(key, std::move(kept), time + kKeptFor, time);
+  (is_short ? long_ : short_).remove(key);
 }
 
 net::Task<> UpstreamLists::refresh(const backend::Place& place, std::string prefix, std::string key) {
@@ -66,7 +66,11 @@ net::Task<> UpstreamLists::refresh(const backend::Place& place, std::string pref
     co_return Result<>();
   }
   log::info("blobs.backend_not_listed", "backend={} list={} error=\"{}\"", place.name, prefix, list.error().detail);
-  if (auto kept = find(key)) {
+  if (list.error().code == Code::kTooLarge) {
+    // The callers may have lost their patience, so the next ones must hear it.
+    const UpstreamList none{std::make_shared<std::vector<std::string>>()};
+    keep(key, {.list = none, .listed = now(), .excess = list.error().within(place.title())});
+  } else if (auto kept = find(key)) {
     kept->failed = now();
     keep(key, *std::move(kept));
   }
@@ -77,7 +81,7 @@ net::Task<UpstreamList> UpstreamLists::get(const backend::Place& place, std::str
   const std::string key = place.name + " " + prefix;
   auto kept = find(key);
   const MonotonicTime began = now();
-  if (kept && began < kept->listed + period_of(*kept)) co_return kept->list;
+  if (kept && began < kept->listed + period_of(*kept)) co_return kept->result();
 
   Result<> refreshed;
   if (!kept || began >= kept->failed + std::min(period_of(*kept), kRetryAfter)) {
@@ -93,7 +97,7 @@ net::Task<UpstreamList> UpstreamLists::get(const backend::Place& place, std::str
     co_return fail(Code::kUnavailable, "{} has not given a complete list: {}", place.title(),
                    refreshed ? "try again" : refreshed.error().detail);
   if (kept->listed < began) kept->list.stale_age = now() - kept->listed;
-  co_return kept->list;
+  co_return kept->result();
 }
 
 }  // namespace kraken::catalog

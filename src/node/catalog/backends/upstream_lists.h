@@ -30,7 +30,7 @@ class UpstreamLists {
   UpstreamLists(net::Workers& workers, net::Executor executor, Duration ttl)
       : ttl_(ttl), scope_(workers, std::move(executor), net::StopStage::kLast) {}
 
-  /// kUnavailable: unknown. A listing that takes long goes on, so that a later call gets it.
+  /// kUnavailable: unknown. A listing that takes long goes on, so that a later call gets it. kTooLarge names a limit.
   net::Task<UpstreamList> get(const backend::Place& place, std::string prefix);
 
  private:
@@ -38,6 +38,12 @@ class UpstreamLists {
     UpstreamList list;
     MonotonicTime listed;
     MonotonicTime failed = MonotonicTime::min();
+    std::optional<Error> excess = {};  // instead of the names: the limit that they exceed
+    Result<UpstreamList> result() const {
+      if (excess) return std::unexpected(*excess);
+      return list;
+    }
+    auto owned() const { return std::tie(list.names, excess); }
   };
   std::optional<Kept> find(const std::string& key) const;
   Duration period_of(const Kept& kept) const;
@@ -45,8 +51,9 @@ class UpstreamLists {
   net::Task<> refresh(const backend::Place& place, std::string prefix, std::string key);
 
   const Duration ttl_;
-  TtlCache<Kept> short_{10'000};
-  TtlCache<Kept> long_{256};
+  // There are two, so that a few long lists do not displace all others.
+  TtlCache<Kept> short_{CacheKind::kShortLists};
+  TtlCache<Kept> long_{CacheKind::kLongLists};
   blobs::Runs runs_;
   net::WorkerScope scope_;  // last
 };

@@ -8,6 +8,7 @@
 #include <mutex>
 
 #include "http/server.h"
+#include "src/core/manifest.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
 #include "storage/backend/egress_policy.h"
@@ -72,6 +73,28 @@ class RegistryTest : public ::testing::Test {
     router.add(http::Method::kGet, "/v2/<name...>/manifests/<reference>", guarded(manifest));
     registry_server_ = serve(std::move(router));
     port_ = registry_server_->port();
+  }
+  /// Lists whose pages are `page(0)`, `page(1)` and so on. An empty page stands for a 404.
+  void serve_pages(int count, std::function<std::string(int)> page) {
+    const auto handler = [count, page = std::move(page)](http::Exchange& exchange) {
+      const std::string query(exchange.request().query_string);
+      const int number = query.starts_with("page=") ? std::stoi(query.substr(5)) : 0;
+      http::Headers headers;
+      if (number + 1 < count) headers.add("Link", fmt::format(R"(</?page={}>; rel="next")", number + 1));
+      const std::string body = page(number);
+      return exchange.reply(body.empty() ? 404 : 200, std::move(headers), body);
+    };
+    http::Router router;
+    router.add(http::Method::kGet, "/v2/app/tags/list", handler);
+    router.add(http::Method::kGet, "/v2/app/referrers/<digest>", handler);
+    registry_server_ = serve(std::move(router));
+    port_ = registry_server_->port();
+  }
+  /// The number of names, or the error.
+  std::string listed(const std::string& prefix) {
+    auto upstream = registry();
+    const auto names = run(upstream.names(prefix, "", SIZE_MAX));
+    return names ? std::to_string(names->size()) : names.error().to_string();
   }
   Registry registry(std::string username = "") {
     return {client_,
@@ -153,6 +176,45 @@ TEST_F(RegistryTest, APageOfAProxyProvesNoDeletion) {
     EXPECT_EQ(error.code, Code::kNotFound);
     EXPECT_EQ(error.is_refusal(), greeting == 404);
   }
+}
+
+TEST_F(RegistryTest, TagsComeInAnyNumberOfPages) {
+  serve_pages(1100, [](int page) { return fmt::format(R"({{"tags":["v{}"]}})", page); });
+  EXPECT_EQ(listed("app/tags/"), "1100");
+}
+
+TEST_F(RegistryTest, ReferrersComeInAnyNumberOfPages) {
+  serve_pages(150, [](int page) {
+    return fmt::format(R"({{"schemaVersion":2,"manifests":[{{"mediaType":"{}","digest":"{}","size":1}}]}})",
+                       media_type::kOciManifest, Digest::of(std::to_string(page)).str());
+  });
+  EXPECT_EQ(listed("app/referrers/sha256:0/"), "150");
+}
+
+TEST_F(RegistryTest, TooManyTagsAreRefusedByTheLimitsName) {
+  serve_pages(3, [](int page) {
+    std::string body = R"({"tags":[)";
+    for (int i = 0; i < 70'000; ++i) body += fmt::format(R"("{}-{}",)", page, i);
+    return body + R"("last"]})";
+  });
+  EXPECT_THAT(listed("app/tags/"), HasSubstr("exceeds the limit of 200000 entries"));
+}
+
+TEST_F(RegistryTest, AListThatRepeatsItselfEnds) {
+  serve_pages(1'000'000, [](int /*page*/) { return R"({"tags":["v1"]})"; });
+  EXPECT_THAT(listed("app/tags/"), HasSubstr("does not end"));
+}
+
+TEST_F(RegistryTest, AMissingLaterPageIsNotAMissingList) {
+  serve_pages(2, [](int page) { return page == 0 ? R"({"tags":["v1"]})" : ""; });
+  auto upstream = registry();
+  EXPECT_EQ(run(upstream.names("app/tags/", "", 10)).error().code, Code::kProtocol);
+}
+
+TEST_F(RegistryTest, ANestedTagListIsRefused) {
+  serve_pages(1,
+              [](int /*page*/) { return R"({"tags":)" + std::string(500'000, '[') + std::string(500'000, ']') + "}"; });
+  EXPECT_THAT(listed("app/tags/"), HasSubstr("nested more than 72 levels"));
 }
 
 TEST_F(RegistryTest, NothingIsWrittenThere) {
