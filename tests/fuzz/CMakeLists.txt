@@ -31,4 +31,7 @@ kraken_fuzz_target(peer SOURCES ../../src/p2p/capability.cc ../../src/p2p/protoc
 kraken_fuzz_target(credentials DEPS kraken_src_node_access)
 kraken_fuzz_target(client_text SOURCES ../../src/node/tracker/announce.cc DEPS kraken_src_registry)
 kraken_fuzz_target(service_text DEPS kraken_storage_backend)
+kraken_fuzz_target(upstream DEPS kraken_storage_backend)
+kraken_fuzz_target(layout SOURCES ../../tools/client/layout_index.cc DEPS kraken_src_core)
+kraken_fuzz_target(credential_files SOURCES ../../tools/access/credential_file.cc ../../tools/client/target.cc DEPS kraken_storage_backend)
 kraken_fuzz_target(config_text DEPS kraken_config)

@@ -62,7 +62,7 @@ def main():
         figures = soak(site.start(), arguments.minutes * 60)
     for name, values in ({"minute": [arguments.minutes * third / 3 for third in (1, 2, 3)]} | figures).items():
         if any(values):
-            print(f"{name:28}" + "".join(f"{value:9.0f}" for value in values))
+            print(f"{name:36}" + "".join(f"{value:9.0f}" for value in values))
     if names := usage.growing(figures):
         sys.exit(f"error: still growing: {'; '.join(names)}")
 
