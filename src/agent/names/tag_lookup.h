@@ -72,8 +72,8 @@ class TagLookup {
                        "Tag lookups that the agent served without confirmation by a quorum, and so possibly stale");
   std::atomic<bool> saving_{false};
   std::atomic<MonotonicTime::rep> told_{0};  // when the log last named a tag that may be old
-  TtlCache<std::pair<std::string, std::string>> denied_{
-      CacheKind::kLastDenial};  // the last such repository, and the error
+  /// The last such repository, and the error.
+  TtlCache<std::pair<std::string, std::string>> denied_{CacheKind::kLastDenial};
   net::Scope scope_;
 };
 

@@ -45,8 +45,8 @@ class Builder {
   backend::Slots lists_{8};
   backend::Slots builds_{16};
   backend::Slots downloads_{8};  // each holds a file in memory
-  TtlCache<Digest> stored_{
-      CacheKind::kHubStoredFiles};  // by git hash and repository: for the next attempt, and the next commit
+  /// By git hash and repository: for the next attempt, and the next commit.
+  TtlCache<Digest> stored_{CacheKind::kHubStoredFiles};
 };
 
 }  // namespace kraken::hub
