@@ -2,6 +2,7 @@
 
 #include "config/shared.h"
 #include "src/base/file.h"
+#include "src/base/ttl_cache.h"
 #include "src/net/identity.h"
 #include "src/node/blobs/backends/backend_cache.h"
 #include "src/node/catalog/backends/backend_importer.h"
@@ -83,6 +84,8 @@ Result<> BackgroundJobs::open() {
                 .step = [this] { return set_new_cluster_defaults(); },
                 .first = net::Worker::kAtOnce,
                 .retry = Backoff{1s, 1s}});
+  scope_.add(
+      {.name = "caches.sweep", .step = net::blocking_step(*runtime_.pool, sweep_caches), .every = kCacheSweepInterval});
   metadata_.set_listener(this);
   return {};
 }

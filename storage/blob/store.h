@@ -250,7 +250,7 @@ class Store {
   UniqueFd lock_;
   std::atomic<std::uint64_t> in_flight_bytes_{0};
   std::unique_ptr<Syncer> syncer_;
-  mutable TtlCache<std::string> recent_{128};  // 4 MB at most
+  mutable TtlCache<std::string> recent_{CacheKind::kSmallBlobs};
   std::mutex mutex_;  // all below
   std::bitset<65536> folders_;  // by the digest's first 16 bits: known to be there, durably
   std::unordered_map<Digest, Compared> compared_;

@@ -28,8 +28,7 @@ Resources::Resources(Options settings, const ring::CurrentRing& current_ring, bl
       peers(other_nodes),
       large_buffers(std::make_shared<LargeBuffers>(LargeBuffers::count_for(options.threads, memory_limit()))),
       ingest_pool(options.threads, options.ingest_queue, "ingest"),
-      file_pool(std::max<std::size_t>(options.threads, 4), 4096, "blobs"),
-      metainfo_cache(options.metainfo_cache_bytes) {
+      file_pool(std::max<std::size_t>(options.threads, 4), 4096, "blobs") {
   for (std::size_t i = 0; i < loops.size(); ++i) scopes.emplace_back(loops.at(i).executor());
 }
 

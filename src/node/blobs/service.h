@@ -68,7 +68,6 @@ struct Options {
   std::size_t threads = 4;                         // that hash and write what comes in; as many again do other file work
   std::uint32_t ingest_queue = 4096;
   std::size_t buffer_bytes = 512u << 10;           // a span; a body that comes in has up to four such buffers of its own
-  std::size_t metainfo_cache_bytes = 16u << 20;
   const backend::Backends* backends = nullptr;     // outlives the service; null: there are none
   std::uint32_t write_backs_max = 8;               // of this node at a time
   std::uint64_t short_of_space_bytes = 1u << 30;   // with less than this above the reserve, space is short

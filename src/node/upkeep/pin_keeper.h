@@ -39,8 +39,8 @@ class PinKeeper {
   const jobs::Leadership& leadership_;
   Duration pause_{};
   net::Event changed_;
-  TtlCache<bool> imported_{2000};  // by repository and digest
-  mutable std::mutex mutex_;       // guards blobs_
+  TtlCache<bool> imported_{CacheKind::kImportedPins};  // by repository and digest
+  mutable std::mutex mutex_;                           // guards blobs_
   std::set<Digest> blobs_;
   ProblemReporter problems_{ProblemCode::kContent, ProblemSubject::shared("pins")};
   net::WorkerScope scope_;  // last

@@ -2,6 +2,9 @@
 // The nodes' disks as a cache of the backends: write-back and fetching (backed.cc, backend_fetch.cc,
 // reading/growing.cc), eviction (evict.cc) and membership (members.cc). Threads: any loop.
 
+#include <map>
+#include <mutex>
+
 #include "src/base/problems.h"
 #include "src/base/ttl_cache.h"
 #include "src/node/blobs/reading/piece_hashes.h"
@@ -121,10 +124,12 @@ class BackendCache : public Component {
   ReplicaReader& reader_;
   PieceHashes& hashes_;
   SwarmCopies& copies_;
-  std::atomic<std::uint32_t> write_backs_{0};  // running on this node
-  TtlCache<Error> failures_{10'000};           // by refresh_name
-  TtlCache<bool> unrestorable_{10'000};        // the same; HEAD reports these missing, so that clients upload them
-  TtlCache<bool> mismatched_{10'000};  // by digest: a backend has sent other bytes, so its ranges are not trusted
+  std::atomic<std::uint32_t> write_backs_{0};            // running on this node
+  TtlCache<Error> failures_{CacheKind::kFailedFetches};  // by refresh_name
+  /// By refresh_name. HEAD reports these missing, so that clients upload them.
+  TtlCache<bool> unrestorable_{CacheKind::kUnrestorableBlobs};
+  /// By digest. A backend has sent other bytes, so its ranges are not trusted.
+  TtlCache<bool> mismatched_{CacheKind::kMismatchedBlobs};
   mutable std::mutex mutex_;
   std::map<Digest, std::string> losses_;  // the backend's title; guarded by mutex_
   ProblemCheck problems_{[this] { return find_problems(); }};

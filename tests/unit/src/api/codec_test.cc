@@ -71,8 +71,8 @@ TEST(Messages, TheLastOfTwoEqualKeysCounts) {
 
 TEST(Messages, DeepNestingIsRefused) {
   const auto nested = [](std::size_t depth) { return std::string(depth, '[') + std::string(depth, ']'); };
-  EXPECT_TRUE(json_fields::parse_document(nested(66)));
-  EXPECT_THAT(json_fields::parse_document(nested(100'000)).error().detail, HasSubstr("nested too deeply"));
+  EXPECT_TRUE(parse_json(nested(66)));
+  EXPECT_THAT(parse_message<Heartbeat>(nested(100'000)).error().detail, HasSubstr("nested more than 72 levels"));
 }
 
 }  // namespace
