@@ -1,8 +1,10 @@
 """Busy nodes, refusing upstreams, greedy users and broken disks, in the production profile."""
 
 import contextlib
+import math
 import os
 import shutil
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -75,9 +77,12 @@ def test_an_outdated_password_is_not_tried_again_and_a_new_one_at_once(kraken, t
         for node in cluster.nodes:
             cluster.write_config(node)
         cluster.upstream.password = "robot:current"
+        began = time.monotonic()
         agent = cluster.start().agents[0]
         assert {agent.pull_manifest(f"upstream/app{index}", "v1").status for index in range(16)} == {503}
-        assert 0 < cluster.upstream.failed_logins <= 6
+        # The first pause lasts at least 3.75 s, and each is twice as long as the last. One trial follows each.
+        trials = int(math.log2(1 + (time.monotonic() - began) / 3.75))
+        assert 0 < cluster.upstream.failed_logins <= 6 + 2 * trials
         password.write_text("current")
         pull_cold(cluster, [agent], "v1", 1000, "upstream/app0")
 

@@ -47,7 +47,7 @@ def test_a_failing_upstream_is_reported_while_other_pulls_work(cluster: Producti
     assert cluster.run("status").returncode == 0
 
 
-@pytest.mark.cluster(nodes=1, agents=1, settings=SMALL, upstream_link={"latency": 0.3})
+@pytest.mark.cluster(nodes=1, agents=1, settings=SMALL, upstream_link={"latency": 0.5})
 def test_mistakes_and_slowness_are_no_failures(cluster: Production) -> None:
     (node,), (agent,) = cluster.nodes, cluster.agents
     _, (layer,) = node.push_image("team-a/app", "v1", [os.urandom(16 << 20)])
