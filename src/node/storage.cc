@@ -115,7 +115,7 @@ Result<catalog::Policy> Storage::policy() {
   }
   if (!external_.remotes->empty())
     rules.from_remotes = [this](catalog::MissingImages missing) { return missing_images_->get(std::move(missing)); };
-  rules.conflict = [this](std::string text) { external_.conflicts.add(std::move(text)); };
+  rules.conflict = [this](const std::string& text) { external_.conflicts.add(text); };
   return rules;
 }
 

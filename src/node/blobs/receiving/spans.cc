@@ -13,7 +13,7 @@ constexpr std::uint64_t kSpanBytes = Midstates::kSpanBytes;
 
 net::Task<std::uint64_t> known_length(std::uint64_t bytes) { co_return bytes; }
 
-struct Reader {
+struct SpanReader {
   http::BodyReader body;
   std::shared_ptr<Midstates> midstates;
   std::uint64_t offset = 0;    // in the blob
@@ -49,7 +49,7 @@ http::GrowingFile with_midstates(Body body) {
 }
 
 http::BodyReader without_midstates(http::BodyReader body, std::shared_ptr<Midstates> into) {
-  const auto reader = std::make_shared<Reader>(Reader{std::move(body), std::move(into)});
+  const auto reader = std::make_shared<SpanReader>(SpanReader{std::move(body), std::move(into)});
   return [reader](std::span<char> buffer) { return reader->read(buffer); };
 }
 
