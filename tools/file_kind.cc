@@ -1,5 +1,6 @@
 #include "tools/file_kind.h"
 
+#include "config/tree.h"
 #include "tools/host_config.h"
 
 namespace kraken::tools {
