@@ -111,7 +111,8 @@ TEST_F(PurgeTest, ABackendThatHadSomethingBeforeKeepsEverything) {
   put("older", "of somebody else");
   ASSERT_NO_FATAL_FAILURE(come_and_go());
   EXPECT_TRUE(std::filesystem::exists(object()));
-  EXPECT_THAT(foreign_backends(), testing::ElementsAre(testing::HasSubstr("_kraken_owner there with the content ours")));
+  EXPECT_THAT(foreign_backends(),
+              testing::ElementsAre(testing::HasSubstr("_kraken_owner there with the content ours")));
 }
 
 TEST_F(PurgeTest, SoDoesAnotherClusters) {
