@@ -1,8 +1,11 @@
 #include "src/node/blob_disk_watch.h"
 
 #include <atomic>
+#include <memory>
+#include <tuple>
 #include <utility>
 
+#include "src/base/clock.h"
 #include "src/base/log.h"
 #include "src/net/scope.h"
 
@@ -28,17 +31,17 @@ class BlobDiskWatch {
   static constexpr Duration kLateAfter = std::chrono::seconds(1);
 
   Result<> write() {
-    is_writing_ = true;
+    write_began_ = system_clock().monotonic();
     Result<> written = store_.check_writable();
-    is_writing_ = false;
+    write_began_ = MonotonicTime::max();
     return written;
   }
 
   /// A write that hangs cannot be cancelled, so it is reported while it still runs. Waiting for the pool does not
   /// count.
   net::Task<> report_if_late() {
-    KR_CO_CHECK(co_await net::sleep_for(kLateAfter));
-    if (!is_writing_) co_return Result<>();
+    while (write_began_.load() > system_clock().monotonic() - kLateAfter)
+      KR_CO_CHECK(co_await net::sleep_for(kLateAfter / 4));
     is_late_ = true;
     report(true);
     co_return Result<>();
@@ -53,9 +56,9 @@ class BlobDiskWatch {
   const blob::Store& store_;
   net::FilePool& pool_;
   group::Node& groups_;
-  std::atomic<bool> is_writing_{false};
-  bool is_late_ = false;  // the write of this step
-  bool is_sick_ = false;  // as last reported
+  std::atomic<MonotonicTime> write_began_{MonotonicTime::max()};  // max() while no write runs
+  bool is_late_ = false;                                          // the write of this step
+  bool is_sick_ = false;                                          // as last reported
 };
 
 }  // namespace

@@ -50,9 +50,10 @@ void Turns::failed(Error error) {
   if (2 * without_access_.size() > labels_.size()) error.blame = Blame::kBackend;
 
   has_ended_ = is_final(error);
+  if (!has_ended_ && failure_.code == Code::kDiskFull) return;
   if (has_ended_ || error.blame != Blame::kNode) {
     failure_ = std::move(error);
-  } else if (taken_ == 1) {
+  } else if (taken_ == 1 || error.code == Code::kDiskFull) {
     failure_ = std::move(error).within(label);
   }
 }

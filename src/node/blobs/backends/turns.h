@@ -48,7 +48,8 @@ class Turns {
     result ? succeeded() : failed(result.error());
     return result.has_value();
   }
-  /// Returns the error that ended the turns. If they ran out, that of a backend is preferred, and then the first.
+  /// Returns the error that ended the turns. If they ran out, a full disk is preferred, because the blob can still be
+  /// passed through. Next is the error of a backend, and then the first.
   std::unexpected<Error> failure() const { return std::unexpected(failure_); }
 
  private:

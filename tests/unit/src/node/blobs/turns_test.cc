@@ -79,6 +79,18 @@ TEST_F(TurnsTest, WhatMostNodesCannotUseIsTheBackendsFailure) {
   }
 }
 
+TEST_F(TurnsTest, ASickNodeDoesNotHideThatTheOthersAreFull) {
+  const Error full{Code::kDiskFull, "no room"};
+  for (const Error& error : {denied_, Error{Code::kIo, "read-only"}}) {
+    for (const char* sick : {"a", "b", "c"}) {
+      Turns turns({"a", "b", "c"}, "hub", outsiders_);
+      while (const auto label = turns.next())
+        ASSERT_FALSE(turns.take(Result<>(std::unexpected(*label == sick ? error : full))));
+      EXPECT_EQ(turns.failure().error().code, Code::kDiskFull) << sick << ": " << error.to_string();
+    }
+  }
+}
+
 TEST_F(TurnsTest, AClientWaitsForASilentBackendOnlyOnce) {
   EXPECT_EQ(ask(backend::blamed({Code::kDeadlineExceeded, "timed out"}), 3, Turns::kSilenceMax), "a");
 }
