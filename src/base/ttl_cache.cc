@@ -26,12 +26,12 @@ constexpr CacheKindRow kCacheKinds[] = {
 
 constexpr std::uint64_t kSmallNodeBytes = 512 << 20;
 
-constexpr std::uint64_t all_cache_budgets() {
+constexpr std::uint64_t node_cache_budgets() {
   std::uint64_t bytes = 0;
-  for (const CacheKindRow& row : kCacheKinds) bytes += row.kibibytes << 10;
+  for (std::size_t i = 0; i < std::to_underlying(CacheKind::kApprovals); ++i) bytes += kCacheKinds[i].kibibytes << 10;
   return bytes;
 }
-static_assert(all_cache_budgets() <= kSmallNodeBytes / 4, "together they may take a quarter of the memory limit");
+static_assert(node_cache_budgets() <= kSmallNodeBytes / 4, "together they may take a quarter of the memory limit");
 
 }  // namespace
 

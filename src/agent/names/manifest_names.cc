@@ -22,27 +22,25 @@ MonotonicTime now() { return system_clock().monotonic(); }
 
 net::Task<void> ManifestNames::check(Repository repository, Digest digest) {
   const std::string name = name_of(repository, digest);
-  {
-    std::scoped_lock lock(mutex_);
-    const auto known = known_.find(name);
-    if (known != known_.end() && known->second.confirmed + kFresh > now()) co_return Result<>{};
-  }
+  if (const auto known = find(name); known && known->confirmed + kFresh > now()) co_return Result<>{};
   const auto type = co_await cluster_.promptly(cluster_.manifest_type(repository, digest));
   if (type) blobs_.record(repository.str(), digest, {});
   if (type) learn(name, *type, now());
   if (type || type.error().code != Code::kNotFound) co_return Result<>{};
   {
     std::scoped_lock lock(mutex_);
-    known_.erase(name);
+    known_.remove(name);
   }
   co_return std::unexpected(type.error());
 }
 
 bool ManifestNames::take_unreported(const Repository& repository, const Digest& digest) {
+  const std::string name = name_of(repository, digest);
   const std::scoped_lock lock(mutex_);
-  const auto known = known_.find(name_of(repository, digest));
-  if (known == known_.end() || (known->second.reported && *known->second.reported + kFresh > now())) return false;
-  known->second.reported = now();
+  auto known = find(name);
+  if (!known || (known->reported && *known->reported + kFresh > now())) return false;
+  known->reported = now();
+  keep(name, *std::move(known));
   return true;
 }
 
@@ -55,11 +53,7 @@ net::Task<void> ManifestNames::report(Repository repository, Digest digest) {
 
 net::Task<std::string> ManifestNames::type(Repository repository, Digest digest, std::string guess) {
   const std::string name = name_of(repository, digest);
-  {
-    std::scoped_lock lock(mutex_);
-    if (const auto known = known_.find(name); known != known_.end() && !known->second.type.empty())
-      co_return known->second.type;
-  }
+  if (const auto known = find(name); known && !known->type.empty()) co_return known->type;
   auto type = co_await cluster_.promptly(cluster_.manifest_type(std::move(repository), digest));
   if (!type) co_return guess;
   learn(name, *type, now());
@@ -73,24 +67,20 @@ void ManifestNames::confirm(const Repository& repository, const Digest& digest) 
 
 void ManifestNames::add_children(const Repository& repository, const Digest& digest, const Manifest& manifest) {
   if (!manifest.is_index) return;
-  MonotonicTime confirmed;
-  {
-    std::scoped_lock lock(mutex_);
-    const auto known = known_.find(name_of(repository, digest));
-    if (known == known_.end()) return;
-    confirmed = known->second.confirmed;
-  }
-  for (const Descriptor& child : manifest.references) learn(name_of(repository, child.digest), "", confirmed);
+  const auto known = find(name_of(repository, digest));
+  if (!known) return;
+  for (const Descriptor& child : manifest.references) learn(name_of(repository, child.digest), "", known->confirmed);
 }
 
 void ManifestNames::learn(const std::string& name, std::string type, MonotonicTime confirmed) {
   std::scoped_lock lock(mutex_);
-  if (known_.size() >= kMax && !known_.contains(name)) known_.erase(known_.begin());
-  NameRecord& known = known_[name];
+  NameRecord known = find(name).value_or(NameRecord());
   known.confirmed = std::max(known.confirmed, confirmed);
-  if (type.empty()) return;
-  known.type = std::move(type);
-  known.reported = confirmed;
+  if (!type.empty()) {
+    known.type = std::move(type);
+    known.reported = confirmed;
+  }
+  keep(name, std::move(known));
 }
 
 }  // namespace kraken::agent

@@ -5,12 +5,14 @@
 // A pull finds each digest in what it read just before, so nothing is asked for what the cluster confirmed, or a
 // manifest named, within a minute. Where no node answers, the cache decides alone. Threads: any loop.
 
-#include <map>
 #include <mutex>
+#include <optional>
 #include <string>
+#include <tuple>
 
 #include "src/agent/cluster/cluster.h"
 #include "src/agent/names/named_blobs.h"
+#include "src/base/ttl_cache.h"
 #include "src/core/manifest.h"
 
 namespace kraken::agent {
@@ -33,19 +35,22 @@ class ManifestNames {
   void add_children(const Repository& repository, const Digest& digest, const Manifest& manifest);
 
  private:
-  static constexpr std::size_t kMax = 10'000;
-
   struct NameRecord {
     std::string type;  // "": not asked for
     MonotonicTime confirmed{};
     std::optional<MonotonicTime> reported;  // when a node last heard of this manifest itself
+    auto owned() const { return std::tie(type); }
   };
+  std::optional<NameRecord> find(const std::string& name) const { return known_.find(name, WallTime()); }
+  void keep(const std::string& name, NameRecord record) {
+    known_.add(name, std::move(record), WallTime::max(), WallTime());
+  }
   void learn(const std::string& name, std::string type, MonotonicTime confirmed);
 
   Cluster& cluster_;
   NamedBlobs& blobs_;
-  std::mutex mutex_;
-  std::map<std::string, NameRecord> known_;  // by repository@digest; at most kMax
+  std::mutex mutex_;                                       // held while a record is changed
+  TtlCache<NameRecord> known_{CacheKind::kManifestNames};  // by repository@digest
 };
 
 }  // namespace kraken::agent

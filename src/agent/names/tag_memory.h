@@ -33,6 +33,7 @@ struct RememberedTag {
 
 class TagMemory {
  public:
+  /// Pulls during an outage rely on it, so it does not follow the memory limit. The longest names take about 5 MB.
   static constexpr std::size_t kTagsMax = 10'000;
 
   /// Remembers the `tags_max` that were confirmed last. A file that cannot be read is logged, and begun anew.

@@ -149,7 +149,6 @@ net::Task<> Service::tidy_cached(std::vector<Usage> repositories) {
 
 net::Task<> Service::tidy() {
   constexpr std::chrono::days kExpiredKept{90};  // so that its users learn why it fails
-  if (deps.backends != nullptr) deps.backends->secrets().drop_expired();
   if (deps.gate == nullptr) co_return Result<>();
   constexpr std::size_t kSeriesMax = 100;
   std::map<std::string, double> expiries;

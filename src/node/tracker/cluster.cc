@@ -31,11 +31,8 @@ std::vector<PeerInfo> ClusterHolders::peers_of(const std::vector<std::string>& l
 
 net::Task<std::vector<PeerInfo>> ClusterHolders::holders(Digest digest) {
   const auto now = clock_.monotonic();
-  {
-    const std::lock_guard lock(mutex_);
-    const auto found = known_.find(digest);
-    if (found != known_.end() && found->second.until > now) co_return peers_of(found->second.labels);
-  }
+  const WallTime wall = clock_.wall();
+  if (const auto found = known_.find(digest.hex(), wall); found && (*found)->until > now) co_return peers_of((*found)->labels);
   Known known;
   known.until = now + options_.keep;
   auto reading = metadata_.blobs.get(digest, false, metadata::Read::kLocal);
@@ -49,9 +46,7 @@ net::Task<std::vector<PeerInfo>> ClusterHolders::holders(Digest digest) {
   }
   if (known.labels.empty()) known.labels = ring_.get()->owners(digest, options_.max_replica);
   auto peers = peers_of(known.labels);
-  const std::lock_guard lock(mutex_);
-  if (known_.size() >= options_.entries_max) known_.clear();  // refilled by what is asked for
-  known_.insert_or_assign(digest, std::move(known));
+  known_.add(digest.hex(), std::make_shared<const Known>(std::move(known)), wall + options_.keep, wall);
   co_return peers;
 }
 
@@ -72,7 +67,7 @@ bool ClusterHolders::is_in_zone(const PeerInfo& holder, Zone zone) const {
 bool ClusterHolders::set_zone(const std::string& label, Zone zone) {
   const auto at = addresses_(label);
   const std::lock_guard lock(mutex_);
-  if (zones_.size() >= options_.entries_max) zones_.clear();
+  if (zones_.size() >= options_.zones_max) zones_.clear();
   return at && std::exchange(zones_[peer_id_of_address(at->host, at->port)], zone) != zone;
 }
 

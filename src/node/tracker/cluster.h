@@ -29,7 +29,7 @@ class ClusterHolders final : public HolderDirectory {
     std::size_t max_replica = 3;
     Duration keep = std::chrono::seconds(2);
     Duration read_deadline = std::chrono::milliseconds(500);
-    std::size_t entries_max = 8192;
+    std::size_t zones_max = 8192;
   };
   /// `addresses`: of the P2P listeners; peer ids are of the address, as stock's addr_hash has them. `ring` outlives it.
   ClusterHolders(Options options, const ring::CurrentRing& ring, ring::Addresses addresses, metadata::Client& metadata,
@@ -44,6 +44,7 @@ class ClusterHolders final : public HolderDirectory {
   struct Known {
     std::vector<std::string> labels;  // of the record's holders, or of owners; whoever is up
     MonotonicTime until{};
+    auto owned() const { return std::tie(labels); }
   };
   std::vector<PeerInfo> peers_of(const std::vector<std::string>& labels) const;
 
@@ -53,8 +54,8 @@ class ClusterHolders final : public HolderDirectory {
   metadata::Client& metadata_;
   const std::function<bool(const std::string& label)> healthy_;
   const Clock& clock_;
-  mutable std::mutex mutex_;
-  std::unordered_map<Digest, Known> known_;
+  TtlCache<std::shared_ptr<const Known>> known_{CacheKind::kHolders};
+  mutable std::mutex mutex_;  // guards zones_
   std::unordered_map<PeerId, Zone> zones_;
 };
 

@@ -17,27 +17,27 @@ struct LentClaims {
 }  // namespace
 
 void LentSecrets::lend(const std::string& repository, const std::string& secret) {
-  constexpr std::size_t kRepositoriesMax = 4096, kSecretsMax = 4;  // each request lends its secret again
+  constexpr std::size_t kSecretsMax = 4;  // each request lends its secret again
+  const WallTime now = system_clock().wall();
   const std::scoped_lock lock(mutex_);
-  Entry& entry = entries_[repository];
-  entry.until = system_clock().monotonic() + kLentFor;
-  std::erase(entry.secrets, secret);
-  entry.secrets.insert(entry.secrets.begin(), secret);
-  if (entry.secrets.size() > kSecretsMax) entry.secrets.pop_back();
-  if (entries_.size() > kRepositoriesMax)
-    entries_.erase(std::ranges::min_element(entries_, {}, [](const auto& one) { return one.second.until; }));
+  Secrets secrets = of(repository);
+  std::erase(secrets, secret);
+  secrets.insert(secrets.begin(), secret);
+  if (secrets.size() > kSecretsMax) secrets.pop_back();
+  entries_.add(repository, Entry{std::move(secrets), now + kLentFor}, now + kLentFor, now);
 }
 
 void LentSecrets::drop(const std::string& repository, const std::string& secret) {
   if (on_rejected && !secret.empty()) on_rejected(repository, secret);
+  const WallTime now = system_clock().wall();
   const std::scoped_lock lock(mutex_);
-  if (const auto found = entries_.find(repository); found != entries_.end()) std::erase(found->second.secrets, secret);
+  auto entry = entries_.find(repository, now);
+  if (entry && std::erase(entry->secrets, secret) > 0) entries_.add(repository, *entry, entry->until, now);
 }
 
 LentSecrets::Secrets LentSecrets::of(const std::string& repository) const {
-  const std::scoped_lock lock(mutex_);
-  const auto found = entries_.find(repository);
-  return found == entries_.end() ? Secrets() : found->second.secrets;
+  auto entry = entries_.find(repository, system_clock().wall());
+  return entry ? std::move(entry->secrets) : Secrets();
 }
 
 std::optional<WallTime> LentSecrets::valid_until(const std::string& repository) const {
@@ -50,11 +50,6 @@ std::optional<WallTime> LentSecrets::valid_until(const std::string& repository) 
     latest = std::max(latest.value_or(WallTime()), WallTime(end));
   }
   return latest;
-}
-
-void LentSecrets::drop_expired() {
-  const std::scoped_lock lock(mutex_);
-  std::erase_if(entries_, [now = system_clock().monotonic()](const auto& one) { return one.second.until <= now; });
 }
 
 }  // namespace kraken::backend

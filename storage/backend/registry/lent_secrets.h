@@ -2,12 +2,14 @@
 // Approved pull secrets, with which nodes fetch private images. They exist only in memory. Threads: any loop.
 
 #include <functional>
-#include <map>
 #include <mutex>
 #include <optional>
+#include <string>
+#include <tuple>
 #include <vector>
 
 #include "src/base/clock.h"
+#include "src/base/ttl_cache.h"
 #include "src/net/task.h"
 
 namespace kraken::backend {
@@ -24,7 +26,6 @@ class LentSecrets {
   void drop(const std::string& repository, const std::string& secret);
   /// The most recent few, newest first.
   Secrets of(const std::string& repository) const;
-  void drop_expired();
   /// Until when further requests will be authorized, if all secrets are tokens. An opaque one may expire at any time.
   std::optional<WallTime> valid_until(const std::string& repository) const;
 
@@ -36,10 +37,11 @@ class LentSecrets {
  private:
   struct Entry {
     Secrets secrets;
-    MonotonicTime until;
+    WallTime until;
+    auto owned() const { return std::tie(secrets); }
   };
-  mutable std::mutex mutex_;
-  std::map<std::string, Entry> entries_;
+  std::mutex mutex_;  // held while an entry is changed
+  TtlCache<Entry> entries_{CacheKind::kLentSecrets};
 };
 
 }  // namespace kraken::backend

@@ -15,7 +15,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::size_t kLoginsMax = 1000;
+constexpr std::size_t kLoginBytes = 1024;  // an estimate, without its challenge and header
 constexpr std::size_t kTokenBytesMax = 64 << 10;
 constexpr Duration kDefaultLifetime = 60s;
 constexpr const char* kForm = "application/x-www-form-urlencoded";
@@ -127,9 +127,8 @@ net::Task<http::ClientResponse> RegistryClient::send(http::ClientRequest request
     if (login != nullptr) {
       auto current = co_await login->get();
       if (!current) {
-        const std::scoped_lock lock(mutex_);
         if (current.error().refused != Refused::kPaused)
-          last_.erase(use);  // the next request may get another challenge, or none
+          last_.remove(use);  // the next request may get another challenge, or none
         co_return std::unexpected(std::move(current).error());
       }
       used = *std::move(current);
@@ -169,9 +168,8 @@ net::Task<void> RegistryClient::check_password(Authorization used) {
 }
 
 std::shared_ptr<RegistryClient::Login> RegistryClient::last_login(const std::string& use) {
-  const std::scoped_lock lock(mutex_);
-  const auto found = last_.find(use);
-  return found == last_.end() ? nullptr : found->second;
+  const auto key = last_.find(use, WallTime());
+  return key ? logins_.find(*key, WallTime()).value_or(nullptr) : nullptr;
 }
 
 std::shared_ptr<RegistryClient::Login> RegistryClient::login_for(const http::ClientResponse& refusal,
@@ -189,13 +187,29 @@ std::shared_ptr<RegistryClient::Login> RegistryClient::login_for(const http::Cli
                                       challenge.value("service"), fmt::join(scopes, " "));
 
   const std::scoped_lock lock(mutex_);
-  if (logins_.size() >= kLoginsMax) logins_.clear();
-  if (last_.size() >= kLoginsMax) last_.clear();
-  auto& login = logins_[key];
-  if (login == nullptr)
-    login = std::make_shared<Login>([=, this] { return log_in(challenge, scopes, is_redirected); }, system_clock());
-  if (!is_redirected) last_[use] = login;
+  auto login = logins_.find(key, WallTime()).value_or(nullptr);
+  if (login == nullptr) {
+    login = std::make_shared<Login>([=, this] { return counted(key, log_in(challenge, scopes, is_redirected)); },
+                                    system_clock());
+    keep_login(key, login, 0);
+  }
+  if (!is_redirected) last_.add(use, key, WallTime::max(), WallTime());
   return login;
+}
+
+void RegistryClient::keep_login(const std::string& key, std::shared_ptr<Login> login, std::size_t header_bytes) {
+  // The login holds the key, and the challenge from which the key was made.
+  logins_.add(key, std::move(login), kLoginBytes + 2 * key.size() + header_bytes, WallTime::max(), WallTime());
+}
+
+net::Task<Lasting<RegistryClient::Authorization>> RegistryClient::counted(std::string key,
+                                                                          net::Task<Lasting<Authorization>> attempt) {
+  auto made = co_await std::move(attempt);
+  if (made) {
+    const std::scoped_lock lock(mutex_);
+    if (auto login = logins_.find(key, WallTime())) keep_login(key, *std::move(login), made->login.header.size());
+  }
+  co_return made;
 }
 
 net::Task<Lasting<RegistryClient::Authorization>> RegistryClient::log_in(Challenge challenge,

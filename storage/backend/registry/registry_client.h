@@ -9,6 +9,7 @@
 
 #include "http/client.h"
 #include "http/url.h"
+#include "src/base/ttl_cache.h"
 #include "storage/backend/pauses.h"
 #include "storage/backend/redirect.h"
 #include "storage/backend/registry/challenge.h"
@@ -80,6 +81,10 @@ class RegistryClient {
   /// `use` is empty for a server that the registry redirected to.
   std::shared_ptr<Login> login_for(const http::ClientResponse& refusal, const http::ClientRequest& request,
                                    const std::string& repository, const std::string& use);
+  /// REQUIRES: mutex_ is held.
+  void keep_login(const std::string& key, std::shared_ptr<Login> login, std::size_t header_bytes);
+  /// Runs `attempt`, and charges its result to the entry of logins_.
+  net::Task<Lasting<Authorization>> counted(std::string key, net::Task<Lasting<Authorization>> attempt);
   net::Task<Lasting<Authorization>> log_in(Challenge challenge, std::vector<std::string> scopes, bool is_redirected);
   net::Task<Lasting<std::string>> fetch_token(http::Url realm, std::string service, std::vector<std::string> scopes,
                                               RegistryCredentials::Value credentials);
@@ -88,9 +93,9 @@ class RegistryClient {
   const Options options_;
   RegistryCredentials credentials_;
   std::atomic<std::uint64_t> serial_ = 0;
-  std::mutex mutex_;                                      // guards the maps, which are bounded
-  std::map<std::string, std::shared_ptr<Login>> logins_;  // by server, realm, service and scopes
-  std::map<std::string, std::shared_ptr<Login>> last_;    // by repository and kind of request
+  std::mutex mutex_;                                                     // held while logins_ is changed
+  TtlCache<std::shared_ptr<Login>> logins_{CacheKind::kRegistryLogins};  // by server, realm, service and scopes
+  TtlCache<std::string> last_{CacheKind::kLastLogins};  // keys of logins_, by repository and kind of request
 };
 
 }  // namespace kraken::backend

@@ -217,6 +217,20 @@ TEST_F(RegistryTest, ANestedTagListIsRefused) {
   EXPECT_THAT(listed("app/tags/"), HasSubstr("nested more than 72 levels"));
 }
 
+TEST(LentSecrets, AreBoundedByTheirBytes) {
+  const std::string secret(16 << 10, 's');
+  const std::size_t count = cache_budget(CacheKind::kLentSecrets) / secret.size() + 1;
+  LentSecrets lent;
+  for (std::size_t i = 0; i <= count; ++i) {
+    lent.lend(std::to_string(i), secret);
+    ASSERT_EQ(lent.of("0").size(), 1U) << "a secret that is in use stays";
+  }
+  EXPECT_TRUE(lent.of("1").empty());
+  EXPECT_EQ(lent.of(std::to_string(count)).size(), 1U);
+  lent.drop("0", secret);
+  EXPECT_TRUE(lent.of("0").empty());
+}
+
 TEST_F(RegistryTest, NothingIsWrittenThere) {
   auto upstream = registry();
   EXPECT_EQ(run(upstream.put("a", "b")).error().code, Code::kUnsupported);
