@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <span>
+#include <string>
+#include <utility>
 #include <vector>
 
 namespace kraken {
@@ -104,26 +107,18 @@ nlohmann::ordered_json& member_for(nlohmann::ordered_json& object, const std::st
 }
 
 template <class Json>
-class TreeBuilder final : public JsonHandler {
+class TreeBuilder final : public JsonBuilder<TreeBuilder<Json>> {
  public:
   Json take() { return std::move(tree_); }
 
-  bool null() override { return scalar(nullptr); }
-  bool boolean(bool value) override { return scalar(value); }
-  bool number_integer(number_integer_t value) override { return scalar(value); }
-  bool number_unsigned(number_unsigned_t value) override { return scalar(value); }
-  bool number_float(number_float_t value, const string_t& /*text*/) override { return scalar(value); }
-  bool string(string_t& value) override { return scalar(value); }
-  bool start_object(std::size_t /*size*/) override { return open(Json::value_t::object); }
-  bool start_array(std::size_t /*size*/) override { return open(Json::value_t::array); }
-  bool end_object() override { return close(); }
-  bool end_array() override { return close(); }
-  bool key(string_t& name) override {
+  bool key(std::string& name) override {
     next_ = &member_for(*open_.back().value, name, open_.back().places);
     return true;
   }
 
  private:
+  friend JsonBuilder<TreeBuilder>;
+
   struct Open {
     Json* value = nullptr;
     KeyPlaces places = {};

@@ -20,6 +20,25 @@ class JsonHandler : public nlohmann::json::json_sax_t {
   }
 };
 
+/// For a handler that builds a tree. Besides `key`, it has `scalar(value)`, `open(type)` and `close()`.
+template <class Builder>
+class JsonBuilder : public JsonHandler {
+ public:
+  bool null() final { return builder().scalar(nullptr); }
+  bool boolean(bool value) final { return builder().scalar(value); }
+  bool number_integer(number_integer_t value) final { return builder().scalar(value); }
+  bool number_unsigned(number_unsigned_t value) final { return builder().scalar(value); }
+  bool number_float(number_float_t value, const string_t& /*text*/) final { return builder().scalar(value); }
+  bool string(string_t& value) final { return builder().scalar(value); }
+  bool start_object(std::size_t /*size*/) final { return builder().open(nlohmann::json::value_t::object); }
+  bool start_array(std::size_t /*size*/) final { return builder().open(nlohmann::json::value_t::array); }
+  bool end_object() final { return builder().close(); }
+  bool end_array() final { return builder().close(); }
+
+ private:
+  Builder& builder() { return static_cast<Builder&>(*this); }
+};
+
 /// Stops at the first limit, which the error names. kTooLarge for bytes and values; kProtocol for depth and syntax.
 /// No error quotes the text, which may hold a secret. Without a handler, it only checks.
 Result<> scan_json(std::string_view text, const JsonLimits& limits, JsonHandler* handler = nullptr);

@@ -11,26 +11,18 @@ namespace {
 
 using nlohmann::json;
 
-class ManifestBuilder final : public JsonHandler {
+class ManifestBuilder final : public JsonBuilder<ManifestBuilder> {
  public:
   json take() { return std::move(document_); }
 
-  bool null() override { return scalar(nullptr); }
-  bool boolean(bool value) override { return scalar(value); }
-  bool number_integer(number_integer_t value) override { return scalar(value); }
-  bool number_unsigned(number_unsigned_t value) override { return scalar(value); }
-  bool number_float(number_float_t value, const string_t& /*text*/) override { return scalar(value); }
-  bool string(string_t& value) override { return scalar(value); }
-  bool start_object(std::size_t /*size*/) override { return open(json::value_t::object); }
-  bool start_array(std::size_t /*size*/) override { return open(json::value_t::array); }
-  bool end_object() override { return close(); }
-  bool end_array() override { return close(); }
   bool key(string_t& name) override {
     key_ = name;
     return true;
   }
 
  private:
+  friend JsonBuilder<ManifestBuilder>;
+
   /// A leaf is kept without its contents.
   enum class Part : std::uint8_t { kSkipped, kLeaf, kManifest, kDescriptors, kDescriptor, kUrls, kAnnotations };
   struct Value {
