@@ -214,6 +214,7 @@ net::Task<void> Connection::wait_for_seat() {
 Result<> Connection::end_wait(MonotonicTime began) {
   const Duration waited = net::steady_now() - began;
   core_.probe.queued(waited);
+  queue_.note_wait(waited);
   const std::chrono::milliseconds timeout(leading_number(head_.headers.first(kTimeoutHeader)));
   const bool has_left = (timeout.count() > 0 && waited > timeout) || (waited > kFirstRequest && wire_.stream.pending() == net::Stream::Pending::kEnd);
   if (has_left || waited >= core_.limits.queue_timeout) return fail(Code::kOverloaded, "the server is overloaded; retry later");
@@ -770,13 +771,14 @@ net::Task<void> Connection::write_file(int fd, std::uint64_t offset, std::uint64
     KR_CO_CHECK(sent(co_await net::write_all(wire_.stream, head, &wire_.watchdog)));
   }
   for (const std::uint64_t end = offset + length; offset < end;) {
-    const std::uint64_t step = seat_ && seat_->is_counted() ? std::min(end - offset, seating::kTurnBytes) : end - offset;
+    const std::uint64_t step = seat_ && seat_->is_limited() ? std::min(end - offset, seating::kTurnBytes) : end - offset;
     if (!has_seat(step)) KR_CO_CHECK(co_await wait_for_seat());
     if (auto copied = co_await net::send_file(wire_.stream, core_.pool, fd, offset, step, &wire_.watchdog); !copied) {
       const bool is_of_socket = copied.error().code == Code::kClosed || copied.error().code == Code::kDeadlineExceeded;
       co_return is_of_socket ? sent(std::move(copied)) : copied;
     }
     offset += step;
+    if (offset < end) KR_CO_CHECK(co_await net::yield());  // send_file never yields within so few bytes
   }
   if (answer_.framing == Framing::kChunked)
     KR_CO_CHECK(sent(co_await net::write_all(wire_.stream, "\r\n", &wire_.watchdog)));

@@ -169,8 +169,10 @@ void Seats::admit_waiters() {
 
 /// Without a quota, limiting a lone user would help nobody. With one, it helps those whose requests to other nodes need
 /// this node's vote.
+bool Seats::is_limiting() const { return budget_.is_short() && (budget_.has_quota() || is_contested()); }
+
 bool Seats::may_start(const Request& request) const {
-  if (!budget_.is_short() || !(budget_.has_quota() || is_contested())) return true;
+  if (!is_limiting()) return true;
   if (budget_.must_rest() && is_paced(request)) return false;
   const std::size_t taken = taken_[request.index()];
   if (request.kind == Kind::kWrite) return taken < budget_.seats(seating::kWriteSeatsPerCore);
@@ -208,6 +210,7 @@ bool Seat::try_take(std::uint64_t bytes) {
   const std::scoped_lock lock(seats_.mutex_);
   seats_.update();
   if (!std::exchange(is_counted_, true)) seats_.add(request, user_of(operation_));
+  is_limited_ = seats_.is_limiting();
   request.turn_bytes += bytes;
   if (request.turn_bytes >= seating::kTurnBytes) {
     seats_.dequeue(request);

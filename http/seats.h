@@ -68,6 +68,7 @@ class Seats {
   void grant(Request& request);
   void release(Request& request);
   void admit_waiters();
+  bool is_limiting() const;
   bool may_start(const Request& request) const;
   bool is_paced(const Request& request) const;
   bool is_contested() const { return now_ < contested_until_; }
@@ -106,8 +107,8 @@ class Seat {
   net::Task<> wait(Duration timeout);
   /// The request is about to wait for its client. It keeps its place in its user's line.
   void give_up();
-  /// Whether the node was short of CPU at the last step.
-  bool is_counted() const { return is_counted_; }
+  /// Whether seats were limited at the last step, so that steps should be small.
+  bool is_limited() const { return is_counted_ && is_limited_; }
 
  private:
   bool is_waiting() const;
@@ -118,6 +119,7 @@ class Seat {
   const Seats::Kind kind_;
   std::unique_ptr<Seats::Request> request_;  // null until it is first counted
   bool is_counted_ = false;
+  bool is_limited_ = false;
 };
 
 }  // namespace kraken::http

@@ -30,7 +30,6 @@ bool WorkQueue::try_enter() {
 
 net::Task<void> WorkQueue::wait(std::string user) {
   namespace asio = boost::asio;
-  const MonotonicTime began = net::steady_now();
   if (!turn_began_) begin_turn();
   const auto enqueue = [this, &user](auto resume) {
     const auto [line, is_new] = lines_.try_emplace(user);
@@ -38,9 +37,11 @@ net::Task<void> WorkQueue::wait(std::string user) {
     if (is_new) order_.push_back(line);
   };
   co_await asio::async_initiate<const asio::use_awaitable_t<>, void()>(enqueue, asio::use_awaitable);
-  const MonotonicTime now = net::steady_now();
-  if (now - began > kLongWait) overloaded_until_ = now + kOverloadLasts;
   co_return Result<>();
+}
+
+void WorkQueue::note_wait(Duration waited) {
+  if (waited > kLongWait) overloaded_until_ = net::steady_now() + kOverloadLasts;
 }
 
 bool WorkQueue::is_overloaded() const { return net::steady_now() < overloaded_until_; }

@@ -23,6 +23,8 @@ class WorkQueue final : public boost::asio::execution_context::service {
   bool try_enter();
   /// Cannot be cancelled, because every line keeps moving. Handshakes have no user.
   net::Task<void> wait(std::string user);
+  /// New work has waited for that long, here or for a seat.
+  void note_wait(Duration waited);
   /// Whether work has recently waited for long.
   bool is_overloaded() const;
 

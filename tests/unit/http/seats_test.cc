@@ -4,6 +4,7 @@
 
 #include <deque>
 
+#include "http/errors.h"
 #include "http/request_info.h"
 #include "http/seat_tuning.h"
 #include "src/base/human.h"
@@ -108,7 +109,9 @@ TEST_F(SeatsTest, NothingIsLimitedWhileCpuIsSpare) {
 TEST_F(SeatsTest, WithoutAQuotaOnlyCompetingUsersAreLimited) {
   start({.cores = 1, .is_quota = false});
   EXPECT_EQ(running(flood("bob", Kind::kWrite, 20)), 20);
+  EXPECT_FALSE(arrive("bob")->seat.is_limited());
   const Claim alice = arrive("alice", Kind::kRead);
+  EXPECT_TRUE(alice->seat.is_limited());
   EXPECT_EQ(running(flood("bob", Kind::kWrite, 20)), 4);
 }
 
@@ -261,6 +264,31 @@ TEST_F(SeatsTest, AServerWaitsForASeatAndGivesItUpForASlowClient) {
   EXPECT_EQ(quick.read_reply().body, "cd");
   slow.send("b");
   EXPECT_EQ(slow.read_reply().body, "ab");
+  clock_.advance(0s);
+}
+
+// Agents keep retrying a busy node, but give up on one that merely fails.
+TEST_F(SeatsTest, AFailureAfterALongWaitForASeatSaysThatTheNodeIsBusy) {
+  start(kSmallQuota);
+  net::Loops loops(1);
+  net::FilePool pool(1, 4);
+  Router router;
+  router.add(Route{Method::kPut, "/tag", Port::kRegistryPort, Need::a_login(), Action::kSetTag, Api::kUber},
+             answering(503, "no quorum"));
+  Server server(loops, pool, std::move(router), {.seats = &*seats_}, nullptr, "test");
+  ASSERT_TRUE(server.listen("127.0.0.1", 0));
+  const std::string request = "PUT /tag HTTP/1.1\r\nHost: test\r\nContent-Length: 0\r\n\r\n";
+  RawClient client(server.port());
+  client.send(request);
+  EXPECT_EQ(client.read_reply().header(kBusyHeader), "");
+  clock_.advance(0s);
+
+  Claim bob = arrive("bob");
+  client.send(request);
+  clock_.advance(0s);
+  pass(600ms, 1);
+  bob.reset();
+  EXPECT_EQ(client.read_reply().header(kBusyHeader), "1");
   clock_.advance(0s);
 }
 
