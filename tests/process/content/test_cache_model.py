@@ -100,14 +100,21 @@ class Run:
         expect(neighbour.can_pull(self.images[tag]), True, "rule 1: the same image in another repository")
         self.centre.command("cache", "pin", f"{self.name}:{tag}")
         self.pinned.add(tag)
+        image, blobs_path = self.images[tag], f"/{self.name.rpartition('/')[2]}/blobs/"
+
+        def upstream_was_asked():
+            asked = {path.rpartition("/")[2] for path in list(self.upstream.requests) if blobs_path in path}
+            unasked = {name for part in image.children or [image] for name in part.blobs} - asked
+            expect(unasked, set(), "rule 12: blobs that a pin has not claimed for its repository")
 
         def pull_without_upstream():  # or else the pull itself would complete the image
-            self.upstream.refusals[f"/{self.name.rpartition('/')[2]}/blobs/"] = 404
+            self.upstream.refusals[blobs_path] = 404
             is_whole = self.node().can_pull(self.images[tag])
             self.upstream.refusals.clear()
             expect(is_whole, True, "rule 12: a pinned image whose layers another repository brought")
 
         self.check_pins()
+        eventually(upstream_was_asked)
         eventually(pull_without_upstream)
 
     def check_pins(self):
