@@ -300,7 +300,8 @@ void Ledger::settle() {
   missing_ = 0;
   if (queue_.empty()) return;
   // Whatever has been evicted belongs to the admitted requests.
-  std::ranges::stable_partition(queue_, [](const Request* one) { return one->state_ == Request::State::kAdmitted; });
+  for (auto one = queue_.begin(), first_other = one; one != queue_.end(); ++one)
+    if ((*one)->state_ == Request::State::kAdmitted) std::rotate(first_other++, one, std::next(one));
   Stock now = stock();
   Bytes promised = 0;
   for (Request* const request : queue_) {

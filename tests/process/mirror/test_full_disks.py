@@ -25,6 +25,13 @@ CACHE = "upstream/app"
 class Mirror(Production):
     eviction = Production.eviction | {"above": 90, "down_to": 80, "idle": "0s", "interval": "1m"}
 
+    def complete(self, process, text):
+        disk = f"{process.folder}/disk"
+        text = text.replace(f"{process.folder}/blobs", f"{disk}/blobs")
+        text = text.replace(f"{process.folder}/uploads\n  reserve: 64MB", f"{disk}/uploads\n  reserve: 16MB")
+        assert process.role != "node" or f"{disk}/uploads" in text
+        return super().complete(process, text)
+
     def layers_on(self, node):
         return {"sha256:" + path.name for path in Path(node.folder, "disk/blobs").glob("*/*/" + "?" * 64)}
 
@@ -36,10 +43,6 @@ def full_mirror(kraken, **options):
         for node in mirror.nodes:
             stack.enter_context(small_disk(f"{node.folder}/disk", str(DISK_BYTES)))
             stack.callback(node.kill)
-            text = Path(node.config).read_text().replace(f"{node.folder}/blobs", f"{node.folder}/disk/blobs")
-            uploads = f'{node.folder}/uploads", "reserve": "64MB"'
-            assert uploads in text
-            Path(node.config).write_text(text.replace(uploads, f'{node.folder}/disk/uploads", "reserve": "16MB"'))
         yield mirror.start()
 
 

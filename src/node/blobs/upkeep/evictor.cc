@@ -97,7 +97,7 @@ net::Task<> Evictor::evict_all(std::vector<blob::Cached> victims) {
     is_confirmed = is_confirmed && is_free_to_go;
   }
   // A backend can still prevent an eviction, so its blobs go first.
-  std::ranges::stable_partition(victims, &blob::Cached::is_durable);
+  std::ranges::sort(victims, {}, [](const blob::Cached& victim) { return std::pair(!victim.is_durable, victim); });
   std::uint64_t freed = 0;
   for (const blob::Cached& victim : victims) {
     if (!is_confirmed || !ledger_.is_evictable(victim.digest) || ledger_.plan().victims.empty()) break;

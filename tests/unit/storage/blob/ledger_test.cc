@@ -309,6 +309,19 @@ TEST_F(FullLedger, CountsOnBlobsThatDoNotFitItsList) {
   EXPECT_TRUE(ledger_->plan().needs_survey);
 }
 
+TEST_F(FullLedger, FreedSpaceGoesToTheRequestThatItWasEvictedFor) {
+  Hold reader = ledger_->open(Digest::of("a"));
+  const Ledger::Request blocked(*ledger_, push_of(55));
+  Ledger::Claim small_claim(*ledger_, Reserve::kKept);
+  const Ledger::Request admitted(*ledger_, {&small_claim, Reserve::kKept, 5});
+  ASSERT_EQ(blocked.state(), State::kBlocked);
+  ASSERT_EQ(admitted.state(), State::kAdmitted);
+  reader.reset();
+  std::ignore = ledger_->remove(Digest::of("b"), 20);
+  EXPECT_EQ(admitted.state(), State::kGranted);
+  EXPECT_EQ(blocked.state(), State::kAdmitted);
+}
+
 TEST_F(FullLedger, AQuestionEvictsNothing) {
   EXPECT_EQ(Ledger::Request(*ledger_, {.bytes = 60}).state(), State::kGranted);
   EXPECT_EQ(Ledger::Request(*ledger_, {.bytes = 61}).state(), State::kRefused);
