@@ -8,6 +8,7 @@
 #include "src/net/task.h"
 #include "src/node/backup/records.h"
 #include "src/node/catalog/catalog.h"
+#include "src/node/peers/nodes.h"
 #include "src/registry/content/store.h"
 
 namespace kraken {

@@ -2,6 +2,7 @@
 
 #include "src/node/blobs/receiving/spans.h"
 #include "src/node/blobs/receiving/uploads.h"
+#include "src/node/peers/nodes.h"
 
 namespace kraken::blobs {
 namespace {

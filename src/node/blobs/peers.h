@@ -14,8 +14,13 @@
 #include "src/api/nodes.h"
 #include "src/core/midstates.h"
 #include "src/core/torrent_info.h"
-#include "src/node/peers/nodes.h"
+#include "src/net/task.h"
 #include "src/registry/content/source.h"
+
+// Only declared: this header is precompiled, and UBSan would make every program link the type's information.
+namespace kraken::peers {
+class Nodes;
+}
 
 namespace kraken::blobs {
 

@@ -27,6 +27,7 @@
 #include "src/node/blobs/service.h"
 #include "src/node/blobs/upkeep/placement.h"
 #include "src/node/metadata/client.h"
+#include "src/node/peers/nodes.h"
 #include "src/node/peers/relay.h"
 #include "src/net/deadline.h"
 #include "src/net/file_pool.h"
