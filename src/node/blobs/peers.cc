@@ -3,6 +3,7 @@
 #include "http/request_info.h"
 #include "src/node/blobs/receiving/spans.h"
 #include "src/node/blobs/receiving/uploads.h"
+#include "src/node/peers/nodes.h"
 
 namespace kraken::blobs {
 namespace {
