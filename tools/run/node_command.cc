@@ -16,6 +16,7 @@
 #include "src/agent/agent.h"
 #include "src/base/log.h"
 #include "src/base/log_file.h"
+#include "src/net/dial.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
 #include "src/net/tls_check.h"
