@@ -14,6 +14,7 @@
 #include "config/access.h"
 #include "config/backends.h"
 #include "config/backup.h"
+#include "config/mirrors.h"
 #include "config/notifications.h"
 #include "config/remotes.h"
 #include "config/retention.h"
@@ -247,7 +248,7 @@ struct NodeConfig {
   struct Registry {
     std::vector<std::string> sparse_indexes;
     std::vector<std::string> names;
-    std::vector<std::string> mirrors;
+    std::vector<Mirror> mirrors;
     bool passthrough = false;
   } registry;
 

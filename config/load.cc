@@ -148,6 +148,7 @@ void add_warnings(const NodeConfig& config, std::vector<std::string>& warnings) 
     has_backends = has_backends || !list->empty();
     for (const Backend& backend : *list) warnings.insert(warnings.end(), backend.ignored.begin(), backend.ignored.end());
   }
+  for (const Mirror& mirror : config.registry.mirrors) warnings.insert(warnings.end(), mirror.entry.ignored.begin(), mirror.entry.ignored.end());
   if (config.build_index.write_through && !has_backends) warnings.emplace_back("write_through has no effect without backends");
   if (!config.hashstate.empty() && !config.cluster.members.empty()) warnings.emplace_back("cluster.static is ignored because hashstate is set");
 }
@@ -285,6 +286,19 @@ Result<> check_hashstate(const std::vector<HashstateEntry>& hashstate) {
   return {};
 }
 
+/// A backend for a host takes precedence over its mirror, whose settings would then be ignored.
+Result<> check_mirrors_apply(const NodeConfig& config) {
+  std::set<std::string> taken;
+  for (const auto* entries : {&config.backends, &config.origin.backends, &config.build_index.backends})
+    for (const Backend& entry : *entries)
+      if (const auto* upstream = std::get_if<RegistryBackend>(&entry.settings))
+        for (const std::string& host : upstream->hosts()) taken.insert(host);
+  for (const Mirror& mirror : config.registry.mirrors)
+    if (!mirror.is_bare() && taken.contains(canonical_host(mirror.host)))
+      return fail(Code::kInvalidArgument, "registry.mirrors has settings for {}, which is also a backend; remove that backend", mirror.name());
+  return {};
+}
+
 /// "host", "host:port", "[::1]:port".
 Result<std::pair<std::string, std::uint16_t>> split_host_port(const std::string& text, std::uint16_t default_port) {
   const std::size_t colon = text.rfind(':');
@@ -304,7 +318,7 @@ bool NodeConfig::has_passthrough() const {
   for (const auto* entries : {&backends, &origin.backends, &build_index.backends})
     for (const Backend& entry : *entries)
       if (const auto* upstream = std::get_if<RegistryBackend>(&entry.settings); upstream != nullptr && upstream->passthrough) return true;
-  return registry.passthrough;
+  return registry.passthrough || std::ranges::any_of(registry.mirrors, [](const Mirror& mirror) { return mirror.passthrough.value_or(false); });
 }
 
 std::string NodeConfig::uploads_path() const {
@@ -368,8 +382,7 @@ Result<> check(const NodeConfig& config) {
       return fail(Code::kInvalidArgument, "registry.sparse_indexes: {}; an example is \"mirror/**\"", parsed.error().detail);
   for (const std::string& name : config.registry.names)
     if (auto valid = check_registry_name(name); !valid) return std::unexpected(valid.error().within("registry.names"));
-  for (const std::string& name : config.registry.mirrors)
-    if (auto valid = check_mirror_name(name); !valid) return std::unexpected(valid.error().within("registry.mirrors"));
+  KR_CHECK(check_mirrors_apply(config));
   if (config.has_passthrough() && !config.access.is_on())
     return fail(Code::kInvalidArgument, "passthrough requires authentication, or anyone could read private images from the nodes; set access.enabled");
   for (const std::string& line : config.install.defaults)

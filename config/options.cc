@@ -382,8 +382,8 @@ std::vector<Option<NodeConfig>> make_node_options() {
                                           "were never pushed. Those platforms return 404; other repositories reject such an index. `*` "
                                           "matches within one path component, `**` across several. Must match on all nodes.", "a mirror copies only some platforms of an image"));
   KR_OPTION(registry.names, reloads(list("Names of this cluster in image references, as `HOST[:PORT]`. [Runtimes](../start/runtimes.md) pull them through their agent. Without a login, `Host` must be one of these, an address or a name of the host. Must match on all nodes.")));
-  KR_OPTION(registry.mirrors, reloads(list("Registries to [cache](../guides/pull-through-cache.md) and to pull through the agents, as `[http://]HOST[:PORT]`. With `*`, runtimes try the agent for all registries, and get 404 for those that are no upstream. Must match on all nodes.")));
-  KR_OPTION(registry.passthrough, boolean("Serve the private images of `registry.mirrors` to clients whose [pull secret](../guides/pull-through-cache.md#pass-pull-secrets-through) the registry accepts. Requires authentication. Must match on all nodes."));
+  KR_OPTION(registry.mirrors, reloads(nested("Registries to [cache](../guides/pull-through-cache.md) and to pull through the agents, each as `[http://]HOST[:PORT]` or as a map with its settings. With `*`, runtimes try the agent for all registries, and get 404 for those that are no upstream. Must match on all nodes.")));
+  KR_OPTION(registry.passthrough, reloads(boolean("Serve the private images of `registry.mirrors` to clients whose [pull secret](../guides/pull-through-cache.md#pass-pull-secrets-through) the registry accepts. Requires authentication. Must match on all nodes.")));
   return table.take();
 }
 

@@ -21,8 +21,7 @@ bool any_is_plaintext(const std::vector<std::string>& addresses, bool uses_tls) 
 }
 
 Result<> check_secrets(const RegistryBackend& registry) {
-  const bool has_login =
-      !registry.username.empty() || !registry.identity_token.text.empty() || !registry.credential_helper.empty();
+  const bool has_login = registry.has_login();
   if (!(has_login || registry.passthrough) || !is_plaintext(registry.address, !registry.plain)) return {};
   return plaintext_refusal(has_login ? "its password" : "pull secrets", "use an https:// address");
 }

@@ -4,6 +4,8 @@
 
 #include <string>
 
+#include "src/base/text.h"
+
 namespace kraken::config {
 
 Result<> check_registry_name(std::string_view name) {
@@ -17,6 +19,14 @@ Result<> check_mirror_name(std::string_view name) {
   if (name == kEveryRegistry) return {};
   if (name.starts_with("http://") || name.starts_with("https://")) name.remove_prefix(name.find('/') + 2);
   return check_registry_name(name);
+}
+
+std::string canonical_host(std::string_view address) {
+  if (const auto scheme = address.find("://"); scheme != std::string_view::npos) address.remove_prefix(scheme + 3);
+  address = address.substr(0, address.find('/'));
+  if (address.ends_with(":443")) address.remove_suffix(4);
+  const std::string host = lower_case(address);
+  return host == "index.docker.io" || host == "registry-1.docker.io" ? "docker.io" : host;
 }
 
 }  // namespace kraken::config

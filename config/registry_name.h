@@ -1,6 +1,7 @@
 #pragma once
 // Registries as image references name them. Pure.
 
+#include <string>
 #include <string_view>
 
 #include "src/base/error.h"
@@ -13,5 +14,8 @@ inline constexpr const char* kEveryRegistry = "*";
 Result<> check_registry_name(std::string_view name);
 /// The same with an optional http:// or https://, or kEveryRegistry.
 Result<> check_mirror_name(std::string_view name);
+
+/// Lower case, without scheme, path or default port. All names of Docker Hub become "docker.io".
+std::string canonical_host(std::string_view address);
 
 }  // namespace kraken::config

@@ -275,6 +275,10 @@ void emit(const Tree& tree, int indent, std::string& out) {
         if (std::ranges::any_of(value.list, [](const Tree& item) { return item.kind == Tree::Kind::kMap; })) {
           out += "\n";
           for (const Tree& item : value.list) {
+            if (item.map.empty()) {
+              out += space + "  - " + (item.kind == Tree::Kind::kMap ? "{}" : scalar_yaml(item.scalar)) + "\n";
+              continue;
+            }
             std::string entry;
             emit(item, indent + 2, entry);
             entry[static_cast<std::size_t>(indent + 1) * 2] = '-';

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "config/as.h"
+#include "config/registry_name.h"
 
 namespace kraken::config {
 namespace {
@@ -14,6 +15,12 @@ Binding named_files(std::vector<NamedFile>& files) {
 }
 
 }  // namespace
+
+std::vector<std::string> RegistryBackend::hosts() const {
+  std::vector<std::string> all{canonical_host(host.empty() ? address : host)};
+  for (const std::string& alias : aliases) all.push_back(canonical_host(alias));
+  return all;
+}
 
 Fields fields(RegistryBackend& registry) {
   return {
@@ -50,7 +57,8 @@ std::vector<std::string> check_security(const RegistryBackend& registry) {
   if (!registry.username.empty() && !has_password && !has_other_login)
     wrong.emplace_back("has a username but no password; add one, in quotes if it starts with a symbol");
   if (registry.credential_helper.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != std::string::npos)
-    wrong.emplace_back("has an invalid credsStore; use the name after docker-credential-, such as ecr-login");
+    wrong.emplace_back(
+        "has an invalid credsStore or credential_helper; use the name after docker-credential-, such as ecr-login");
   return wrong;
 }
 

@@ -25,8 +25,15 @@ struct RegistryBackend {
   std::vector<std::string> realms = {};  // token servers in other domains that may get the credentials
   bool passthrough = false;
   bool keep_deleted_tags = false;
-  bool is_mirror = false;  // made for registry.mirrors, and so without an account
+  // Only an entry of registry.mirrors sets these three.
+  std::string host = {};      // It replaces the host of `address` in image references.
+  std::string api_path = {};  // It precedes /v2/.
+  bool is_mirror = false;     // The entry has no account.
   friend bool operator==(const RegistryBackend&, const RegistryBackend&) = default;
+
+  bool has_login() const { return !username.empty() || !identity_token.text.empty() || !credential_helper.empty(); }
+  /// Returns the canonical hosts that select it: its own, then its aliases.
+  std::vector<std::string> hosts() const;
 };
 
 Fields fields(RegistryBackend& registry);

@@ -5,6 +5,7 @@
 #include "src/base/ttl_cache.h"
 #include "src/net/identity.h"
 #include "src/node/blobs/backends/backend_cache.h"
+#include "src/node/blobs/backends/backing.h"
 #include "src/node/blobs/upkeep/disk.h"
 #include "src/node/catalog/backends/backend_importer.h"
 #include "src/node/metadata/tag_history.h"
@@ -29,7 +30,7 @@ tasks::PullNotes::Options pull_note_options(const config::NodeConfig::Gc& gc) {
 Result<> BackgroundJobs::open() {
   KR_TRY(auto rules, tasks::RetentionRules::make(config_.retention));
   auto note_options = pull_note_options(config_.gc);
-  note_options.has_backends = external_.backends != nullptr;
+  note_options.has_backends = [this] { return external_.backends->is_used(); };
   // Scopes stop in the reverse order of their creation, so pulls are noted until the jobs have ended.
   pull_notes = std::make_unique<tasks::PullNotes>(note_options, *metadata_.client, workers_, *runtime_.jobs_loop);
   runner = std::make_unique<jobs::Runner>(runtime_.label, *metadata_.client, workers_, runtime_.jobs_loop->executor());
@@ -38,9 +39,8 @@ Result<> BackgroundJobs::open() {
                                      .is_disabled = config_.gc.cache_expiry_disabled || config_.gc.disabled,
                                      .pulls_lag = note_options.day + 2 * note_options.write_interval,
                                      .has_retention = std::bind_front(&tasks::RetentionRules::looks_at_tags, rules)};
-  if (external_.backends &&
-      std::ranges::any_of(external_.backends->places(), [](const auto& one) { return !one->is_written; }))
-    expiry.can_fetch = std::bind_front(&catalog::BackendImporter::can_fetch, storage_.catalog->importer());
+  expiry.can_fetch = std::bind_front(&catalog::BackendImporter::can_fetch, storage_.catalog->importer());
+  expiry.has_upstream = [this] { return blobs::has_upstream(*external_.backends); };
   cache_expiry = std::make_unique<tasks::CacheExpiry>(std::move(expiry), *storage_.catalog);
   leftovers = std::make_unique<tasks::Leftovers>(*metadata_.client, external_.backends.get(), config_.gc.history);
   retention =
@@ -53,19 +53,17 @@ Result<> BackgroundJobs::open() {
   purge =
       std::make_unique<tasks::Purge>(tasks::WriteBack::Options{}.late_max, *metadata_.client, external_.backends.get());
   purge->add_to(*executor);
-  if (external_.backends) {
-    const auto write_blob = [this](Digest digest, std::string backend) {
-      return write_back_blob(digest, std::move(backend));
-    };
-    versions = std::make_unique<catalog::BackendVersions>(*external_.backends, *storage_.catalog);
-    write_back = std::make_unique<tasks::WriteBack>(
-        tasks::WriteBack::Options{.read = storage_.manifest_reader(),
-                                  .write_version = std::bind_front(&catalog::BackendVersions::write, versions.get()),
-                                  .has_led = std::bind_front(&jobs::Leadership::has_led, &led_shards)},
-        *storage_.catalog, write_blob, *external_.backends);
-    write_back->add_to(*executor);
-    backend_repair = std::make_unique<tasks::BackendRepair>(*storage_.catalog, *external_.backends);
-  }
+  const auto write_blob = [this](Digest digest, std::string backend) {
+    return write_back_blob(digest, std::move(backend));
+  };
+  versions = std::make_unique<catalog::BackendVersions>(*external_.backends, *storage_.catalog);
+  write_back = std::make_unique<tasks::WriteBack>(
+      tasks::WriteBack::Options{.read = storage_.manifest_reader(),
+                                .write_version = std::bind_front(&catalog::BackendVersions::write, versions.get()),
+                                .has_led = std::bind_front(&jobs::Leadership::has_led, &led_shards)},
+      *storage_.catalog, write_blob, *external_.backends);
+  write_back->add_to(*executor);
+  backend_repair = std::make_unique<tasks::BackendRepair>(*storage_.catalog, *external_.backends);
   const remotes::Content content(*storage_.catalog, *storage_.content, *runtime_.pool);
   replication_.add_to(*executor);
   comparison = std::make_unique<remotes::Comparison>(replication_, content, *runtime_.jobs_loop);
@@ -180,7 +178,7 @@ void BackgroundJobs::make_repair() {
                                                                          .interval = config_.blobs.scrub_interval},
                                             *storage_.blobs, *storage_.files, workers_, *runtime_.jobs_loop);
   const auto& eviction = config_.blobs.eviction;
-  if (external_.backends == nullptr || eviction.disabled) return;
+  if (eviction.disabled) return;
   evictor = std::make_unique<blobs::Evictor>(
       blobs::EvictorOptions{.above = eviction.above,
                             .down_to = eviction.down_to,

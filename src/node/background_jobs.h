@@ -32,10 +32,10 @@ class BackgroundJobs final : private ShardListener {
   std::unique_ptr<tasks::PullNotes> pull_notes;
   std::unique_ptr<jobs::Runner> runner;
   std::unique_ptr<jobs::Scheduler> scheduler;
-  std::unique_ptr<tasks::BackendRepair> backend_repair;  // null without backends
-  std::unique_ptr<catalog::BackendVersions> versions;    // null without backends
+  std::unique_ptr<tasks::BackendRepair> backend_repair;
+  std::unique_ptr<catalog::BackendVersions> versions;
   std::unique_ptr<tasks::Purge> purge;
-  std::unique_ptr<tasks::WriteBack> write_back;  // null without backends
+  std::unique_ptr<tasks::WriteBack> write_back;
   std::unique_ptr<tasks::Executor> executor;
   std::unique_ptr<remotes::Comparison> comparison;
   std::unique_ptr<remotes::Notifier> notifier;
@@ -48,7 +48,7 @@ class BackgroundJobs final : private ShardListener {
   std::unique_ptr<tasks::Retention> retention;
   std::unique_ptr<blobs::Scrubber> scrubber;
   std::unique_ptr<blobs::HashScrubber> hash_scrubber;
-  std::unique_ptr<blobs::Evictor> evictor;  // null without backends or eviction
+  std::unique_ptr<blobs::Evictor> evictor;  // null without eviction
   std::unique_ptr<backup::Service> backup;
 
  private:

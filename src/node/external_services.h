@@ -17,9 +17,9 @@ struct ExternalServices {
   explicit ExternalServices(Runtime& runtime);
 
   std::unique_ptr<http::Client> client;
-  std::unique_ptr<backend::Backends> backends;           // null if none is configured
-  std::unique_ptr<backend::HealthProbe> backend_health;  // null without backends
-  std::unique_ptr<backend::UpstreamWatch> upstreams;     // null without backends
+  std::unique_ptr<backend::Backends> backends;  // Even an empty one can get a mirror by a reload.
+  std::unique_ptr<backend::HealthProbe> backend_health;
+  std::unique_ptr<backend::UpstreamWatch> upstreams;
   std::unique_ptr<const remotes::Remotes> remotes;
   std::unique_ptr<const remotes::Endpoints> endpoints;
   remotes::Conflicts conflicts;

@@ -61,8 +61,7 @@ Result<> Metadata::open() {
   admittance = std::make_unique<Admittance>(Admittance::Deps{runtime_, *client, settings}, *store, is_filling_);
   const teams::OtherNodes other_nodes{nodes, [this](const std::string& label) { return liveness->up(label); }};
   teams = std::make_unique<teams::Service>(
-      teams::Service::Deps{*client, settings, blocks, runtime_.gate.get(), external_.backends.get(),
-                           config_.has_passthrough(), other_nodes},
+      teams::Service::Deps{*client, settings, blocks, runtime_.gate.get(), external_.backends.get(), other_nodes},
       *store);
   return {};
 }
@@ -150,10 +149,8 @@ metadata::ClientOptions Metadata::client_options() const {
   options.election_max = config_.raft.election_max;
   options.grace = config_.gc.grace;
   options.clock = &system_clock();
-  if (external_.backends) {
-    for (const auto& place : external_.backends->places())
-      if (place->purges) options.purged_backends.push_back(place->name);
-  }
+  for (const auto& place : external_.backends->places())
+    if (place->purges) options.purged_backends.push_back(place->name);
   return options;
 }
 

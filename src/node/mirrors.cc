@@ -7,8 +7,6 @@
 #include "src/api/messages/common.h"
 #include "src/api/teams.h"
 #include "src/api/uber.h"
-#include "src/base/log.h"
-#include "storage/backend/factory.h"
 
 namespace kraken::node {
 namespace {
@@ -20,59 +18,52 @@ bool adds_content(const http::Operation& operation) {
 }
 
 net::Task<http::Refusal> refuse_upstream_name(const backend::Backends* backends, const http::Operation& operation) {
-  static const backend::Backends none;
   KR_CO_TRY(const Repository repository, Repository::parse(operation.repository));
-  KR_CO_CHECK((backends != nullptr ? *backends : none).check_writable(repository));
+  KR_CO_CHECK(backends->check_writable(repository));
   co_return std::nullopt;
 }
 
 }  // namespace
 
-Mirrors::Mirrors(backend::Backends* backends, const config::NodeConfig& config,
+Mirrors::Mirrors(backend::Backends& backends, const config::NodeConfig& config,
                  std::function<std::vector<std::string>()> own_hosts)
     : backends_(backends), ports_(config.proxy), own_hosts_(std::move(own_hosts)) {
   reload(config.registry);
 }
 
 void Mirrors::reload(const config::NodeConfig::Registry& settings) {
-  const std::scoped_lock lock(mutex_);
+  std::unique_lock lock(mutex_);
   settings_ = settings;
-  std::vector<std::string> others = settings.mirrors;
-  std::erase_if(others,
-                [own = own_names()](const std::string& name) { return own.contains(backend::canonical_host(name)); });
-  if (backends_ != nullptr) {
-    backends_->set_mirrors(others);
-  } else if (!others.empty()) {
-    log::warn("mirrors.next_start",
-              "what=\"this node started without backends and registry.names, so registry.mirrors needs a restart\"");
-  }
+  const std::set<std::string> own = own_names();
+  lock.unlock();
+  config::NodeConfig::Registry others = settings;
+  std::erase_if(others.mirrors,
+                [&own](const config::Mirror& mirror) { return own.contains(config::canonical_host(mirror.host)); });
+  backends_.set_mirrors(others);
 }
 
 std::set<std::string> Mirrors::own_names() const {
   std::set<std::string> names;
-  for (const std::string& name : settings_.names) names.insert(backend::canonical_host(name));
+  for (const std::string& name : settings_.names) names.insert(config::canonical_host(name));
   for (const std::string& host : own_hosts_()) {
     if (host == "localhost" || host == config::kNodesName || host.contains('*')) continue;
     for (const std::uint16_t port : {ports_.port, ports_.balanced_port})
-      if (port != 0) names.insert(backend::canonical_host(config::host_with_port(host, port)));
+      if (port != 0) names.insert(config::canonical_host(config::host_with_port(host, port)));
   }
   return names;
 }
 
 bool Mirrors::rejects_unknown() const {
-  return !settings_.names.empty() || !settings_.mirrors.empty() ||
-         (backends_ != nullptr && !backends_->upstream_hosts().empty());
+  return !settings_.names.empty() || !settings_.mirrors.empty() || !backends_.upstream_hosts().empty();
 }
 
-http::Rule Mirrors::push_rule() const { return {adds_content, std::bind_front(refuse_upstream_name, backends_)}; }
+http::Rule Mirrors::push_rule() const { return {adds_content, std::bind_front(refuse_upstream_name, &backends_)}; }
 
 net::Task<std::optional<Repository>> Mirrors::find(std::string host, Repository repository) {
-  if (backends_ != nullptr) {
-    KR_CO_TRY(auto local, backends_->mirror_of(host, repository));
-    if (local) co_return local;
-  }
+  KR_CO_TRY(auto local, backends_.mirror_of(host, repository));
+  if (local) co_return local;
   const std::scoped_lock lock(mutex_);
-  if (rejects_unknown() && !own_names().contains(backend::canonical_host(host)))
+  if (rejects_unknown() && !own_names().contains(config::canonical_host(host)))
     co_return fail(Code::kNotFound,
                    "`ns` names neither this cluster (registry.names) nor one of its upstream registries");
   co_return std::nullopt;
@@ -81,17 +72,17 @@ net::Task<std::optional<Repository>> Mirrors::find(std::string host, Repository 
 std::string Mirrors::stored_name(const std::string& name) const {
   const std::size_t slash = name.find('/');
   if (slash == std::string::npos) return name;
-  const std::string host = backend::canonical_host(name.substr(0, slash));
+  const std::string host = config::canonical_host(name.substr(0, slash));
   std::string rest = name.substr(slash + 1);
   std::string sample = rest.substr(0, rest.find_first_of(":@"));
-  if (host == backend::canonical_host("docker.io") && sample.find_first_of("/*") == std::string::npos) {
+  if (host == config::canonical_host("docker.io") && sample.find_first_of("/*") == std::string::npos) {
     rest.insert(0, "library/");
     sample.insert(0, "library/");
   }
   std::ranges::replace(sample, '*', 'x');
   const auto repository = Repository::parse(sample);
-  if (repository && backends_ != nullptr) {
-    if (const auto local = backends_->mirror_of(host, *repository).value_or(std::nullopt))
+  if (repository) {
+    if (const auto local = backends_.mirror_of(host, *repository).value_or(std::nullopt))
       return local->str().substr(0, local->str().size() - sample.size()) + rest;
   }
   const std::scoped_lock lock(mutex_);
@@ -102,10 +93,10 @@ std::string Mirrors::stored_name(const std::string& name) const {
 api::MirroredRegistries Mirrors::describe() const {
   const std::scoped_lock lock(mutex_);
   std::set<std::string> listed(settings_.names.begin(), settings_.names.end());
-  for (const std::string& name : settings_.mirrors) listed.insert(name.substr(name.rfind('/') + 1));
+  for (const config::Mirror& mirror : settings_.mirrors) listed.insert(mirror.name());
   return {.names = own_names(),
           .registries = std::move(listed),
-          .upstreams = backends_ == nullptr ? std::set<std::string>() : backends_->upstream_hosts(),
+          .upstreams = backends_.upstream_hosts(),
           .rejects_unknown = rejects_unknown()};
 }
 

@@ -14,10 +14,11 @@ namespace kraken::node {
 
 class Mirrors final : public registry::Mirrors {
  public:
-  /// `backends` outlives this; null: there are none. `own_hosts` gives the hosts of the ring and of the certificates.
-  Mirrors(backend::Backends* backends, const config::NodeConfig& config,
+  /// `backends` outlives this. `own_hosts` gives the hosts of the ring and of the certificates.
+  Mirrors(backend::Backends& backends, const config::NodeConfig& config,
           std::function<std::vector<std::string>()> own_hosts);
 
+  /// Blocks. REQUIRES: one caller at a time.
   void reload(const config::NodeConfig::Registry& settings);
   net::Task<std::optional<Repository>> find(std::string host, Repository repository) override;
   /// Of HOST/REPOSITORY, with any tag, digest or wildcards. As it is, unless HOST is an upstream or this cluster.
@@ -32,7 +33,7 @@ class Mirrors final : public registry::Mirrors {
   std::set<std::string> own_names() const;
   bool rejects_unknown() const;
 
-  backend::Backends* const backends_;
+  backend::Backends& backends_;
   const config::NodeConfig::Proxy ports_;
   const std::function<std::vector<std::string>()> own_hosts_;
   mutable std::mutex mutex_;

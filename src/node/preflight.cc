@@ -14,6 +14,7 @@
 #include "src/node/access/founding/tls_directory.h"
 #include "src/node/access/gate.h"
 #include "src/node/node.h"
+#include "storage/backend/factory.h"
 #include "storage/backend/s3/s3_bucket.h"
 
 namespace kraken::node {
@@ -63,6 +64,14 @@ std::vector<SecretFile> secret_files_of(const config::NodeConfig& node) {
   return files;
 }
 
+/// Unlike those of a backend, a mirror's files must exist: a reload would otherwise replace an entry that works.
+Result<> check_files_of(const config::Mirror& mirror) {
+  if (!mirror.server.password_file.empty()) KR_CHECK(read_secret(mirror.server.password_file));
+  if (!mirror.tls_files().empty())
+    KR_CHECK(backend::registry_options(std::get<config::RegistryBackend>(mirror.upstream(false).settings)));
+  return {};
+}
+
 Result<> check_audit_log(const config::NodeConfig& node) {
   const std::filesystem::path file = node.access.audit.file;
   const std::string directory = file.parent_path() / "";
@@ -89,6 +98,8 @@ Result<> check_files(const config::NodeConfig& config) {
   note("access.audit.file", check_audit_log(config));
   if (!config.tls.is_generated) note("tls", net::check_tls_files(config.tls, "node"));
   for (const config::Backend* entry : backend_entries_of(config)) note(entry->name, check_bucket_of(*entry));
+  for (const config::Mirror& mirror : config.registry.mirrors)
+    note("the mirror " + mirror.name(), check_files_of(mirror));
   for (const SecretFile& file : secret_files_of(config))
     if (::access(file.path.c_str(), R_OK) == 0) note(file.key, read_secret(file.path));
   if (errors.empty()) return {};

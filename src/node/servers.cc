@@ -25,7 +25,7 @@ Result<> Servers::open() {
       runtime_.certificates, metadata_.client->settings(), *runtime_.pool, runtime_.loops->at(0).executor());
   keys_exchange_ =
       std::make_unique<access::KeysExchange>(config_, runtime_.label, runtime_.certificates, *runtime_.pool);
-  mirrors_ = std::make_unique<Mirrors>(external_.backends.get(), config_, [this] {
+  mirrors_ = std::make_unique<Mirrors>(*external_.backends, config_, [this] {
     std::vector<std::string> hosts;
     for (const config::Member& member : membership_.hashstate()) hosts.push_back(member.host);
     if (const auto own = net::read_certificates(runtime_.certificates->files().certificate))
@@ -46,8 +46,8 @@ Result<> Servers::open() {
       .runner = *jobs_.runner,
       .workers = runtime_.workers,
       .check_public = std::bind_front(&teams::PullSecrets::check_public, &metadata_.teams->pull_secrets)});
-  pause_relay_ = std::make_unique<PauseRelay>(external_.backends ? external_.backends->pauses() : backend::Pauses(),
-                                              metadata_.nodes, runtime_.loops->at(0).executor());
+  pause_relay_ =
+      std::make_unique<PauseRelay>(external_.backends->pauses(), metadata_.nodes, runtime_.loops->at(0).executor());
   status_ = health_.status_deps(swarm_, agents_, outcomes_);
   teams_ = std::make_unique<teams::Context>(*metadata_.teams, metadata_.nodes, agents_, *storage_.blobs,
                                             storage_.manifest_reader());
@@ -114,6 +114,7 @@ void Servers::stop_admin() { admin_server_->stop(std::chrono::milliseconds(200))
 void Servers::reload(const config::NodeConfig& config) {
   list_names(config);
   mirrors_->reload(config.registry);
+  metadata_.teams->publish_blocks();  // Agents must learn that pull secrets now pass through.
   if (runtime_.renewal) runtime_.renewal->set_registry_names(config.registry.names);
   const std::scoped_lock lock(install_mutex_);
   install_ = config.install;

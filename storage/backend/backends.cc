@@ -3,13 +3,14 @@
 #include <re2/re2.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cctype>
-#include <map>
+#include <list>
 #include <mutex>
 
-#include "config/address.h"
 #include "config/registry_name.h"
 #include "http/client.h"
+#include "src/base/file.h"
 #include "src/base/log.h"
 #include "src/base/text.h"
 #include "storage/backend/circuit_breaker.h"
@@ -50,14 +51,23 @@ struct Backends::Entry {
 };
 
 struct Backends::Mirrored {
-  Mirrored(http::Client& with_client, net::FilePool& with_files) : client(with_client), files(with_files) {}
+  /// The place of one mirror, and what it was made from.
+  struct Made {
+    config::Backend settings;
+    Digest tls_files;
+    Backends one;
+  };
+  Mirrored(http::Client& with_client, net::FilePool& with_files, std::size_t node_count)
+      : client(with_client), files(with_files), nodes(node_count) {}
 
   http::Client& client;
   net::FilePool& files;
-  bool passthrough = false;
+  const std::size_t nodes;
+  std::list<Made> made;  // It has each variant that was configured since the start. Only set_mirrors uses it.
+  std::atomic<bool> is_used = false;
+  std::atomic<bool> has_passthrough = false;
   std::mutex mutex;
-  std::map<std::string, Backends> by_address;  // one entry each; all that were configured since the start
-  std::vector<const Entry*> current;
+  std::vector<const Entry*> current;  // guarded by mutex
 };
 
 namespace {
@@ -72,8 +82,14 @@ bool is_anonymous_upstream(const config::Backend& entry) {
   if (!entry.tls.cert.empty()) return false;
   if (const auto* const hub = std::get_if<config::HuggingFaceBackend>(&entry.settings)) return hub->token_file.empty();
   const auto* const registry = std::get_if<config::RegistryBackend>(&entry.settings);
-  return registry != nullptr && registry->username.empty() && registry->identity_token.text.empty() &&
-         registry->credential_helper.empty() && registry->certificate.empty();
+  return registry != nullptr && !registry->has_login() && registry->certificate.empty();
+}
+
+Digest digest_of_tls_files(const config::Mirror& mirror) {
+  constexpr std::size_t kFileBytesMax = 16 << 20;
+  std::string all;
+  for (const auto& [key, path] : mirror.tls_files()) all += key + file::read_all(path, kFileBytesMax).value_or("");
+  return Digest::of(all);
 }
 
 }  // namespace
@@ -175,9 +191,9 @@ Backends Backends::make(const config::NodeConfig& config, http::Client& client, 
   add(config.origin.backends, Content::kBlobs);
   add(config.build_index.backends, Content::kTags);
   add(config.backends, Content::kBoth);
-  out.mirrored_ = std::make_unique<Mirrored>(client, files);
-  out.mirrored_->passthrough = config.registry.passthrough;
-  out.set_mirrors(config.registry.mirrors);
+  out.mirrored_ = std::make_unique<Mirrored>(client, files, nodes);
+  out.mirrored_->has_passthrough = config.has_passthrough();
+  out.set_mirrors(config.registry);
   return out;
 }
 
@@ -185,35 +201,48 @@ void Backends::set_hub_catalog(HubCatalog& catalog) { hub_link_->catalog = &cata
 
 const HubCatalog& Backends::hub_catalog() const { return *hub_link_->catalog.load(); }
 
-void Backends::set_mirrors(const std::vector<std::string>& addresses) {
+const Backends::Entry& Backends::entry_of(const config::Mirror& mirror, bool passthrough_by_default) {
+  const config::Backend settings = mirror.upstream(passthrough_by_default);
+  const Digest tls_files = digest_of_tls_files(mirror);
+  for (const Mirrored::Made& made : mirrored_->made)
+    if (made.settings == settings && made.tls_files == tls_files) return made.one.entries_.front();
+  mirrored_->made.push_back({settings, tls_files, Backends()});
+  Backends& one = mirrored_->made.back().one;
+  one.secrets_ = secrets_;
+  one.pauses_ = pauses_;
+  one.add(settings, Content::kBoth, mirrored_->client, mirrored_->files, mirrored_->nodes);
+  one.entries_.front().needs_selector = mirror.server.strip_prefix.empty();
+  return one.entries_.front();
+}
+
+void Backends::set_mirrors(const config::NodeConfig::Registry& settings) {
   std::set<std::string> taken{config::kEveryRegistry};
   for (const Entry& entry : entries_) taken.insert(entry.hosts.begin(), entry.hosts.end());
-  const std::scoped_lock lock(mirrored_->mutex);
-  mirrored_->current.clear();
-  for (const std::string& address : addresses) {
-    if (!taken.insert(canonical_host(address)).second) continue;
-    Backends& one = mirrored_->by_address[address];
-    if (one.entries_.empty()) {
-      config::Backend entry;
-      entry.type = "registry_blob";
-      entry.name = "registry:" + address;
-      auto& upstream = entry.settings.emplace<config::RegistryBackend>();
-      upstream.address = address;
-      upstream.is_mirror = true;
-      upstream.passthrough = mirrored_->passthrough && !config::is_plaintext(address, true);
-      one.secrets_ = secrets_;
-      one.pauses_ = pauses_;
-      one.add(entry, Content::kBoth, mirrored_->client, mirrored_->files, 1);
-      one.entries_.front().needs_selector = true;
-    }
-    mirrored_->current.push_back(&one.entries_.front());
+  std::vector<config::Mirror> mirrors;
+  std::ranges::remove_copy_if(settings.mirrors, std::back_inserter(mirrors), &config::Mirror::is_bare);
+  std::ranges::copy_if(settings.mirrors, std::back_inserter(mirrors), &config::Mirror::is_bare);
+  std::vector<const Entry*> current;
+  for (const config::Mirror& mirror : mirrors) {
+    if (taken.contains(canonical_host(mirror.host))) continue;
+    current.push_back(&entry_of(mirror, settings.passthrough));
+    taken.insert(current.back()->hosts.begin(), current.back()->hosts.end());
+    if (mirror.passthrough.value_or(false)) mirrored_->has_passthrough = true;
   }
+  // The flags come first, so that no request finds a mirror without them.
+  if (settings.passthrough) mirrored_->has_passthrough = true;
+  if (!current.empty()) mirrored_->is_used = true;
+  const std::scoped_lock lock(mirrored_->mutex);
+  mirrored_->current = std::move(current);
 }
+
+bool Backends::is_used() const { return !places_.empty() || (mirrored_ && mirrored_->is_used); }
+
+bool Backends::has_passthrough() const { return mirrored_ && mirrored_->has_passthrough; }
 
 const Place* Backends::find(const auto& is_wanted) const {
   for (const Entry& entry : entries_)
     if (is_wanted(entry)) return entry.place;
-  if (!mirrored_) return nullptr;
+  if (!mirrored_ || !mirrored_->is_used) return nullptr;
   const std::scoped_lock lock(mirrored_->mutex);
   for (const Entry* entry : mirrored_->current)
     if (is_wanted(*entry)) return entry->place;
@@ -257,6 +286,7 @@ const Place* Backends::for_blobs(std::string_view name) const {
 }
 
 const Place* Backends::for_tag(const Repository& repository, const TagName& tag) const {
+  if (!is_used()) return nullptr;
   const std::string name = repository.str() + ":" + tag.str();
   return find([&](const Entry& entry) { return entry.keeps_tags && entry.matches(name); });
 }

@@ -100,9 +100,14 @@ class Backends {
   std::vector<const Place*> places() const;
   /// The hosts that `mirror_of` knows.
   std::set<std::string> upstream_hosts() const;
-  /// Replaces the upstreams of registry.mirrors. Each is an anonymous one for `ns--HOST/`, unless an entry names that
-  /// host. A removed place stays valid for the requests that use it. REQUIRES: made by `make`.
-  void set_mirrors(const std::vector<std::string>& addresses);
+  /// Replaces the upstreams of registry.mirrors, and reads their files. For one host, a backend wins over a mirror with
+  /// settings, and that over a bare one. A replaced place stays valid for the requests that use it. Blocks.
+  /// REQUIRES: made by `make`; one caller at a time.
+  void set_mirrors(const config::NodeConfig::Registry& settings);
+  /// Whether there has been a place since the start. It is cheaper than `empty`.
+  bool is_used() const;
+  /// Whether passthrough has been configured since the start.
+  bool has_passthrough() const;
   /// `catalog` outlives every request to a hub. REQUIRES: made by `make`.
   void set_hub_catalog(HubCatalog& catalog);
   /// REQUIRES: it has been set.
@@ -122,6 +127,8 @@ class Backends {
   enum class Content : std::uint8_t { kBlobs, kTags, kBoth };
   void add(const config::Backend& entry, Content content, http::Client& client, net::FilePool& files,
            std::size_t nodes);
+  /// Reuses an earlier entry, with its logins and connections, unless the mirror's settings or files have changed.
+  const Entry& entry_of(const config::Mirror& mirror, bool passthrough_by_default);
   /// The first match among the configured entries, then among the mirrors.
   const Place* find(const auto& is_wanted) const;
   std::vector<const Entry*> all_entries() const;

@@ -247,8 +247,7 @@ Traits traits(const config::ShadowBackend& settings) {
 }
 
 Traits traits(const config::RegistryBackend& settings) {
-  std::vector<std::string> hosts{canonical_host(settings.address)};
-  for (const std::string& alias : settings.aliases) hosts.push_back(canonical_host(alias));
+  const std::vector<std::string> hosts = settings.hosts();
   return {Layout::upstream(settings.strip_prefix, hosts.front() == "docker.io"), false, false, hosts};
 }
 
@@ -258,6 +257,7 @@ Result<Registry::Options> registry_options(const config::RegistryBackend& settin
   Registry::Options options;
   KR_TRY(options.address, address_of(settings));
   const auto& [scheme, host, port, path] = options.address;
+  options.api_path = settings.api_path;
   options.prefix = repository_prefix(path);
   options.credentials = {.fixed = {settings.username, settings.password.text, settings.identity_token.text},
                          .password_file = settings.password_file,
@@ -294,14 +294,6 @@ Result<std::shared_ptr<SecretCheck>> make_secret_check(const config::Backend& en
 
 Traits traits_of(const config::Backend& entry) {
   return std::visit([](const auto& settings) { return traits(settings); }, entry.settings);
-}
-
-std::string canonical_host(std::string_view address) {
-  if (const auto scheme = address.find("://"); scheme != std::string_view::npos) address.remove_prefix(scheme + 3);
-  address = address.substr(0, address.find('/'));
-  if (address.ends_with(":443")) address.remove_suffix(4);
-  const std::string host = lower_case(address);
-  return host == "index.docker.io" || host == "registry-1.docker.io" ? "docker.io" : host;
 }
 
 }  // namespace kraken::backend

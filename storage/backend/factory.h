@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "config/backends.h"
+#include "config/registry_name.h"
 #include "src/base/error.h"
 #include "storage/backend/backend.h"
 #include "storage/backend/layout.h"
@@ -34,8 +35,7 @@ struct Traits {
 };
 Traits traits_of(const config::Backend& entry);
 
-/// Lower case, without scheme, path or default port. All names of Docker Hub become "docker.io".
-std::string canonical_host(std::string_view address);
+using config::canonical_host;
 
 /// What a backend works with. `client` and `files` outlive it.
 struct Means {

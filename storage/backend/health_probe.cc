@@ -1,7 +1,5 @@
 #include "storage/backend/health_probe.h"
 
-#include <algorithm>
-
 #include "src/net/deadline.h"
 #include "storage/backend/backends.h"
 
@@ -27,11 +25,8 @@ net::Task<std::string> HealthProbe::ask_all() {
 }
 
 net::Worker HealthProbe::watch() {
-  const bool is_wanted = std::ranges::any_of(backends_.places(), [](const auto& place) { return place->must_ready; });
-  return {.name = "backends.health",
-          .step = [this] { return probe(); },
-          .every = is_wanted ? kInterval : net::Worker::kNever,
-          .first = net::Worker::kAtOnce};
+  return {
+      .name = "backends.health", .step = [this] { return probe(); }, .every = kInterval, .first = net::Worker::kAtOnce};
 }
 
 net::Task<void> HealthProbe::probe() {

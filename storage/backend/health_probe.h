@@ -16,7 +16,7 @@ class HealthProbe {
  public:
   /// `backends` outlives it.
   explicit HealthProbe(const Backends& backends) : backends_(backends) {}
-  /// A worker that asks them. It rests for good where no entry wants it.
+  /// A worker that asks them.
   net::Worker watch();
   /// Which backend is waited for, and why; empty: none.
   std::string not_ready() const;

@@ -176,7 +176,7 @@ void reload(C& running, const std::function<Result<config::Loaded<C>>()>& load,
   }
   warn_of(*loaded, {});
   const config::Reloaded reloaded = config::take_reloaded(running, loaded->config);
-  if (!reloaded.changed.empty()) apply(reloaded);
+  apply(reloaded);  // Files that the settings name may have changed, even if the settings have not.
   // Whoever asked for it wants an answer, whatever the level.
   log::write(log::Level::kInfo, "config.reloaded",
              fmt::format("changed=\"{}\" at_next_start=\"{}\"", fmt::join(reloaded.changed, ", "),

@@ -5,8 +5,11 @@
 #include "src/node/blobs/reading/reader.h"
 #include "src/node/blobs/upkeep/collector.h"
 #include "src/node/blobs/upkeep/placement.h"
+#include "storage/backend/backends.h"
 
 namespace kraken::blobs {
+
+bool Options::has_backends() const { return backends != nullptr && backends->is_used(); }
 
 /// Each component owns its state and refers only to those declared before it.
 class Service::Impl : public Resources {

@@ -73,6 +73,9 @@ struct Options {
   std::uint64_t short_of_space_bytes = 1u << 30;   // with less than this above the reserve, space is short
   std::function<bool(const std::string& label)> responds = [](const std::string&) { return true; };  // as of the last second
   std::function<std::shared_ptr<UploadMeter>(UploadId, Repository, std::string user)> meter = {};
+
+  /// A reload can turn it true.
+  bool has_backends() const;
 };
 
 /// This node as a downloader in the swarm of a growing blob. One call at a time.

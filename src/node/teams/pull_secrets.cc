@@ -53,7 +53,7 @@ std::map<std::string, std::uint64_t> PullSecrets::counts() const {
 }
 
 const backend::Place* PullSecrets::place_of(const Repository& repository) const {
-  return backends_ == nullptr ? nullptr : backends_->passthrough_of(repository);
+  return has_passthrough() ? backends_->passthrough_of(repository) : nullptr;
 }
 
 std::string PullSecrets::key_of(const std::string& upstream, const std::string& secret,
@@ -76,7 +76,7 @@ std::string PullSecrets::why_closed(const Repository& repository) const {
   const bool is_closed =
       record ? record->is_private &&
                    (place == nullptr || (place->secret_check && upstream_of(*place, repository) != record->upstream))
-             : backends_ != nullptr && repository.str().starts_with(backend::kUpstreamSelector) &&
+             : has_passthrough() && repository.str().starts_with(backend::kUpstreamSelector) &&
                    backends_->for_blobs(repository.str()) == nullptr;
   if (!is_closed) return {};
   return fmt::format(

@@ -15,11 +15,11 @@ namespace kraken::teams {
 class PullSecrets {
  public:
   static constexpr std::chrono::minutes kApprovalLasts{5};
-  static constexpr std::chrono::hours kOutageLasts{
-      12};  /// Both outlive it. `backends` is null if no upstream has passthrough.
+  static constexpr std::chrono::hours kOutageLasts{12};
+  /// Both outlive it. `backends` may be null.
   PullSecrets(const backend::Backends* backends, CachedRepositories& cached, const Clock& clock = system_clock());
 
-  bool is_on() const { return backends_ != nullptr || cached_.has_private(); }
+  bool is_on() const { return has_passthrough() || cached_.has_private(); }
   /// Whether it belongs or belonged to such an upstream, and is not known to be public. The empty name stands for any
   /// repository.
   bool is_private(std::string_view repository) const;
@@ -51,6 +51,7 @@ class PullSecrets {
     std::string upstream;  // the repository's name there, with the host
     std::string object, secret;
   };
+  bool has_passthrough() const { return backends_ != nullptr && backends_->has_passthrough(); }
   const backend::Place* place_of(const Repository& repository) const;
   std::string key_of(const std::string& upstream, const std::string& secret, const std::string& object = {}) const;
   void forget(const std::string& upstream, const std::string& secret);

@@ -77,8 +77,8 @@ void Service::apply(const std::vector<metadata::Setting>& changes) {
 }
 
 void Service::publish_blocks() {
-  AgentPolicy policy{.passthrough = pull_secrets.is_on()};
   const std::scoped_lock lock(mutex_);
+  AgentPolicy policy{.passthrough = pull_secrets.is_on()};
   for (const auto& [row, block] : blocks_) policy.blocks.emplace(block.digest, block.reason);
   if (policy.passthrough || !policy.blocks.empty())
     policy.version = Digest::of(message_text(policy)).hex().substr(0, 16);

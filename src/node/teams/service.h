@@ -20,7 +20,6 @@ class Service {
     BlockList& blocks;
     access::Gate* gate;           // null without authentication
     backend::Backends* backends;  // may be null
-    bool has_passthrough;
     OtherNodes other_nodes;
   };
   /// Applies the rows in `store`.
@@ -28,6 +27,8 @@ class Service {
   void add_workers(net::WorkerScope& scope);
 
   std::shared_ptr<const AgentPolicy> agent_policy() const;
+  /// Brings that policy up to date.
+  void publish_blocks();
   std::vector<Block> blocks() const;
   /// A sentence about the team that stores most, as of a minute ago. Empty if there is none.
   std::string largest_team() const;
@@ -42,11 +43,10 @@ class Service {
   Activity activity;
   Quotas quotas{deps.metadata, activity, [this] { return deps.other_nodes.open_uploads(); }};
   CachedRepositories cached{deps.metadata};
-  PullSecrets pull_secrets{deps.has_passthrough ? deps.backends : nullptr, cached};
+  PullSecrets pull_secrets{deps.backends, cached};
 
  private:
   void apply(const std::vector<metadata::Setting>& changes);
-  void publish_blocks();
   net::Task<> keep_up();
   net::Task<> measure();
   net::Task<> forget_permissions(std::string subject) const;

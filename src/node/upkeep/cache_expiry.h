@@ -20,10 +20,11 @@ class CacheExpiry {
     std::function<bool(const Repository&)> has_retention = [](const Repository&) { return false; };
     /// Asks the upstream whether a pull of the image would succeed.
     std::function<net::Task<bool>(const metadata::state::ManifestUse&)> can_fetch = nullptr;  // null: there is none
+    std::function<bool()> has_upstream = [] { return true; };
   };
   CacheExpiry(Options options, catalog::Catalog& catalog) : options_(std::move(options)), catalog_(catalog) {}
 
-  bool is_on() const { return !options_.is_disabled && options_.can_fetch != nullptr; }
+  bool is_on() const { return !options_.is_disabled && options_.can_fetch != nullptr && options_.has_upstream(); }
   /// For a cluster that has just formed. An upgraded one has no default.
   net::Task<> set_default() const;
   /// None: images that can still be pulled stay.

@@ -82,7 +82,7 @@ net::Task<void> PullNotes::resolve_manifests() {
       manifests_.push_back(std::move(next));
       co_return std::unexpected(names.error());
     }
-    if (names->tags.empty() && options_.has_backends) {
+    if (names->tags.empty() && options_.has_backends()) {
       auto& batch = untagged_[metadata_.shards().of(next.repository)];
       batch.push_back(next);
       if (batch.size() == kPulledMax) KR_CO_CHECK(co_await write_untagged());

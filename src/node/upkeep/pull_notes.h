@@ -8,6 +8,7 @@
 #include <boost/unordered/unordered_flat_set.hpp>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <vector>
@@ -31,7 +32,8 @@ class PullNotes {
     Duration day = std::chrono::hours(24);              // in which a tag is written once
     std::size_t waiting_max = 100'000;                  // tags; a pull of another one is forgotten
     std::size_t written_max = 500'000;                  // tags that are remembered, so as not to write them again
-    bool has_backends = false;                          // pulls of untagged manifests are then noted too
+    /// Pulls of untagged manifests are then noted too.
+    std::function<bool()> has_backends = [] { return false; };
   };
   /// Stopping `workers` writes what waits, unless that takes too long.
   PullNotes(Options options, metadata::Client& metadata, net::Workers& workers, net::Loop& loop);

@@ -176,7 +176,7 @@ net::Task<TorrentInfo> Describer::find_source(Search& search) {
   if (is_held) info = co_await ask_holders(search, *row);
   if (knows_blob(info)) co_return info;
   const bool is_backed = search.request.name.empty() || cache_.place_of(search.request.name) != nullptr;
-  if (options_.backends != nullptr && (is_held ? !row->backends.empty() : row || is_backed))
+  if (options_.has_backends() && (is_held ? !row->backends.empty() : row || is_backed))
     info = co_await ask_fetchers(search);
   if (knows_blob(info)) co_return info;
   if (is_held) co_return co_await cached(digest);  // agents may still have it

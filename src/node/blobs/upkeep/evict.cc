@@ -12,7 +12,7 @@ constexpr Duration kLockTimeout = std::chrono::seconds(60);
 }  // namespace
 
 net::Task<std::uint64_t> BackendCache::evict(Digest digest, Evictable what) {
-  if (options_.backends == nullptr) co_return fail(Code::kConflict, "cannot evict blobs: no backends are configured");
+  if (!options_.has_backends()) co_return fail(Code::kConflict, "cannot evict blobs: no backends are configured");
   what.cached = what.cached && has_upstream(*options_.backends);
   // Most blobs stay, and this node's replica knows that without asking anybody.
   KR_CO_TRY(const auto known, co_await metadata_.blobs.get(digest, false, metadata::Read::kLocal));

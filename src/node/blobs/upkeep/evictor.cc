@@ -40,9 +40,8 @@ Evictor::Evictor(EvictorOptions options, metadata::Client& metadata, Service& bl
       blobs_(blobs),
       store_(store),
       pool_(pool),
-      has_upstream_(has_upstream(*options_.backends)),
       scope_(workers, loop.executor()) {
-  ledger_.expect_surveys();
+  look_at_backends();
   scope_.add(
       {.name = "blobs.evict",
        .step = [this] { return step(); },
@@ -52,7 +51,15 @@ Evictor::Evictor(EvictorOptions options, metadata::Client& metadata, Service& bl
        .on_failure = {log::Level::kWarn, "blobs.eviction_failed"}});
 }
 
+bool Evictor::look_at_backends() {
+  if (!options_.backends->is_used()) return false;
+  if (!std::exchange(has_begun_, true)) ledger_.expect_surveys();
+  has_upstream_ = has_upstream(*options_.backends);
+  return true;
+}
+
 net::Task<> Evictor::step() {
+  if (!look_at_backends()) co_return Result<>();
   KR_CO_CHECK(co_await serve());
   const bool is_short = ledger_.has_waiters() || !ledger_.has_free(0);
   if (is_short) blobs_.disk.set_evicts(true);

@@ -59,6 +59,8 @@ class Evictor {
 
   net::Task<> survey();
   net::Task<> scan_shard(Scan& scan, metadata::ShardId shard);
+  /// Returns false while the node has never had a backend.
+  bool look_at_backends();
   /// Whether the record lets this store's copy go, unless it is pinned.
   net::Task<bool> is_refetchable(Scan& scan, Digest digest, const metadata::BlobRow& row);
 
@@ -68,7 +70,8 @@ class Evictor {
   blob::Store& store_;
   blob::Ledger& ledger_ = store_.ledger();
   net::FilePool& pool_;
-  const bool has_upstream_;
+  bool has_begun_ = false;
+  bool has_upstream_ = false;  // A reload can change it, so each step looks again.
   const MonotonicTime began_ = system_clock().monotonic();
   const WallTime began_wall_ = system_clock().wall();
   MonotonicTime next_trim_ = began_ + options_.interval;

@@ -110,6 +110,42 @@ TEST_F(BackendsTest, RedisBlobKeepsBlobsAndRedisTagTags) {
   EXPECT_EQ(backends.named("~redis:a:1/"), backends.for_blobs("x")) << "records of blobs name it";
 }
 
+config::NodeConfig::Registry mirrors_in(const std::string& yaml) {
+  config::NodeConfig::Registry registry;
+  EXPECT_TRUE(config::read_setting(config::binding_of(registry.mirrors), config::parse_tree(yaml, "test", {}).value()));
+  return registry;
+}
+
+TEST_F(BackendsTest, AMirrorKeepsItsNamesWhateverItsSettings) {
+  Backends backends = make({});
+  EXPECT_FALSE(backends.is_used());
+  const Repository stored = Repository::parse("ns--quay.io/company/app").value();
+  for (const char* yaml : {"[quay.io]", "[{host: quay.io, url: proxy.test/api}]",
+                           "[quay.io, {host: quay.io, username: me, password: word}]"}) {
+    backends.set_mirrors(mirrors_in(yaml));
+    EXPECT_EQ(backends.mirror_of("quay.io", app_).value(), stored) << yaml;
+    EXPECT_EQ(name(backends.for_tags(stored)), "~registry:quay.io") << yaml;
+    EXPECT_EQ(backends.upstream_hosts(), std::set<std::string>{"quay.io"}) << yaml;
+    EXPECT_EQ(backends.for_tags(app_), nullptr) << "the cluster's own repositories do not depend on it";
+  }
+  EXPECT_TRUE(backends.is_used());
+  EXPECT_FALSE(backends.is_public(stored)) << "the entry with the account wins over the bare host";
+}
+
+TEST_F(BackendsTest, AReloadReplacesOnlyTheMirrorsThatChanged) {
+  Backends backends = make({});
+  backends.set_mirrors(mirrors_in("[a.test, {host: b.test, username: me, password: old}]"));
+  const Place* const same = backends.for_blobs("ns--a.test/app");
+  const Place* const changed = backends.for_blobs("ns--b.test/app");
+  EXPECT_FALSE(backends.has_passthrough());
+  backends.set_mirrors(mirrors_in("[a.test, {host: b.test, passthrough: true, namespace: ^red/}]"));
+  EXPECT_EQ(backends.for_blobs("ns--a.test/app"), same);
+  EXPECT_EQ(backends.for_blobs("ns--b.test/app"), nullptr);
+  EXPECT_NE(backends.passthrough_of(Repository::parse("ns--b.test/red/app").value()), nullptr);
+  EXPECT_TRUE(backends.has_passthrough());
+  EXPECT_EQ(changed->name, "~registry:b.test") << "a request may still use it";
+}
+
 TEST_F(BackendsTest, ARedisPrintsAsItWasWrittenAndNoPassword) {
   const auto redis =
       entries("[{namespace: .*, backend: {redis_blob: {redis: {addr: 'a:1'}, password: word, tls: true, ttl: 30d}}}]");

@@ -17,7 +17,7 @@ class PullSecretsTest : public ::testing::Test {
   backend::Backends listen() {
     EXPECT_TRUE(server_.listen("127.0.0.1", 0));
     config::NodeConfig config;
-    config.registry.mirrors = {"http://" + host()};
+    config.registry.mirrors = {config::Mirror::of("http://" + host())};
     config.registry.passthrough = true;
     return backend::Backends::make(config, client_, pool_);
   }
