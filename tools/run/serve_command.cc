@@ -6,24 +6,22 @@
 #include <unistd.h>
 
 #include <csignal>
-#include <nlohmann/json.hpp>
 #include <thread>
 
 #include "config/registry_name.h"
 #include "src/api/registry.h"
 #include "src/base/file.h"
 #include "src/base/private_folder.h"
-#include "src/base/text.h"
 #include "tools/caller.h"
 #include "tools/command.h"
 #include "tools/ports.h"
 #include "tools/run/signals.h"
+#include "tools/run/trial_settings.h"
 
 namespace kraken::tools {
 namespace {
 
 namespace fs = std::filesystem;
-using json = nlohmann::ordered_json;
 using namespace std::chrono_literals;
 
 constexpr const char* kLoopback = "127.0.0.1";
@@ -32,17 +30,14 @@ constexpr Duration kStartMax = 2min;
 Result<> check_mirror(const std::string& name) { return config::check_mirror_name(name); }
 Result<> check_own_name(const std::string& name) { return config::check_registry_name(name); }
 
-struct ServeArguments {
+struct ServeArguments : TrialWishes {
   std::string data;
-  std::vector<std::string> mirrors;
-  std::vector<std::string> names;
-  bool all_addresses = false;
 
   void declare(Options& options) {
     options.add("--data", data, arg::kDirectory, "Keep the data in this directory (default: ~/.local/share/kraken)");
     options
         .add("--mirror", mirrors, {.name = "MIRROR", .check = check_mirror},
-             "Cache this registry, such as docker.io or http://HOST:PORT (repeatable)")
+             "Cache this registry, such as docker.io or http://HOST:PORT, with your saved login (repeatable)")
         .one_at_a_time();
     options
         .add("--name", names, {.name = "NAME", .check = check_own_name},
@@ -51,8 +46,10 @@ struct ServeArguments {
     options.add(
         "--all-addresses", all_addresses,
         "Listen beyond loopback, as a container must. Sets access.open: anyone who can connect may push and delete");
+    options.add("-c,--config", file, arg::kFile, "Take further settings for the node from this file");
+    options.add("--port", port, "Take pushes on this port (default: 5000)");
+    options.add("--port-offset", port_offset, "Add this number to every default port").range(0, 40000);
   }
-  std::string listen() const { return all_addresses ? "0.0.0.0" : kLoopback; }
 };
 
 Result<fs::path> data_directory(const std::string& given) {
@@ -64,46 +61,6 @@ Result<fs::path> data_directory(const std::string& given) {
   return fail(Code::kInvalidArgument, "HOME is not set; name a directory with --data");
 }
 
-/// The first path component of a mirror's repositories: its host, with `-` before a port.
-std::string prefix_of(const std::string& mirror) {
-  std::string host = mirror.substr(mirror.rfind('/') + 1);
-  std::erase_if(host, [](char c) { return c == '[' || c == ']'; });
-  std::ranges::replace(host, ':', '-');
-  return lower_case(host);
-}
-
-json node_settings(const fs::path& data, const ServeArguments& arguments) {
-  json node{{"node", {{"host", arguments.listen()}, {"label", "origin0"}}},
-            {"hashstate", {{kLoopback, {{"label", "origin0"}, {"weight", 100}}}}},
-            {"metadata", {{"path", data / "metadata"}, {"reserve", "128MB"}, {"ballast", "16MB"}}},
-            {"blobs", {{"path", data / "blobs"}, {"reserve", "256MB"}}},
-            {"tls", {{"server", {{"disabled", true}}}}},
-            {"registry", {{"names", {"localhost:5000"}}, {"mirrors", arguments.mirrors}}}};
-  for (const std::string& name : arguments.names) node["registry"]["names"].push_back(name);
-  if (arguments.all_addresses) node["access"]["open"] = true;
-  for (const std::string& mirror : arguments.mirrors) {
-    if (mirror == config::kEveryRegistry) continue;
-    std::string expression = "^";
-    for (const char c : prefix_of(mirror)) expression += c == '.' ? std::string("[.]") : std::string(1, c);
-    const json upstream{{"address", mirror}, {"strip_prefix", prefix_of(mirror) + "/"}};
-    node["backends"].push_back({{"namespace", expression + "/"}, {"backend", {{"registry_blob", upstream}}}});
-  }
-  return node;
-}
-
-json agent_settings(const fs::path& data, const ServeArguments& arguments) {
-  return {{"agent", {{"host", arguments.listen()}}},
-          {"cluster", {{"hosts", {kLoopback}}}},
-          {"store", {{"path", data / "agent"}, {"reserve", "512MB"}}},
-          {"tls", {{"server", {{"disabled", true}}}}}};
-}
-
-/// The loader would expand a `${` in a path.
-std::string without_variables(std::string text) {
-  for (std::size_t at = text.find("${"); at != std::string::npos; at = text.find("${", at + 3)) text.insert(at, "$");
-  return text;
-}
-
 /// `kraken node` or `kraken agent`. It ends with this process.
 class Daemon {
  public:
@@ -113,9 +70,7 @@ class Daemon {
   Daemon(const Daemon&) = delete;
   Daemon& operator=(const Daemon&) = delete;
 
-  Result<> start(const json& settings) {
-    KR_CHECK(file::replace(
-        file_, "# Written by `kraken serve` at each start.\n" + without_variables(settings.dump(2)) + "\n"));
+  Result<> start() {
     KR_TRY(const UniqueFd log, file::open(log_, O_WRONLY | O_CREAT | O_TRUNC));
     const std::array<const char*, 5> words{"kraken", role_.c_str(), "--config", file_.c_str(), nullptr};
     process_ = ::fork();
@@ -165,46 +120,60 @@ class Daemon {
   pid_t process_ = 0;
 };
 
-void print_addresses(const fs::path& data, const ServeArguments& arguments, Printer& out) {
+Result<> check_ports_are_free(const Trial& trial, Caller& caller) {
+  const config::NodeConfig& node = trial.node;
+  const auto& agent = trial.agent.agent;
+  for (const std::uint16_t port :
+       {node.admin.port, agent.server_port, node.raft.port, node.proxy.port, node.origin.port, node.origin.peer_port,
+        node.tracker.port, node.tracker.balanced_port, node.build_index.port, agent.registry_port, agent.peer_port,
+        node.proxy.balanced_port})
+    if (port != 0 && caller.accepts({kLoopback, port}, 1s))
+      return fail(Code::kAlreadyExists, "port {} is in use; stop what listens there, or move {}", port,
+                  port == node.proxy.balanced_port ? "it with --port" : "all ports with --port-offset 100");
+  return {};
+}
+
+void print_addresses(const fs::path& data, const Trial& trial, Printer& out) {
+  const std::uint16_t push = trial.node.proxy.balanced_port;
+  const std::uint16_t pull = trial.agent.agent.registry_port;
+  const std::uint16_t admin = trial.node.admin.port;
   out.print(
       "Kraken is ready, without TLS or authentication. Ctrl-C stops it.\n\n"
-      "  Push     localhost:5000\n  Pull     localhost:16000\n  Console  http://localhost:14002/\n  Data     "
-      "{}\n\nNext:\n",
-      data.string());
-  const auto mirror =
-      std::ranges::find_if(arguments.mirrors, [](const auto& one) { return one != config::kEveryRegistry; });
-  if (mirror == arguments.mirrors.end()) {
+      "  Push     localhost:{}\n  Pull     localhost:{}\n  Console  http://localhost:{}/\n  Data     {}\n\n",
+      push, pull, admin, data.string());
+  for (const std::string& note : trial.notes) out.print("{}\n\n", note);
+  const auto& mirrors = trial.node.registry.mirrors;
+  const auto mirror = std::ranges::find_if(mirrors, [](const auto& one) { return !one.server.strip_prefix.empty(); });
+  if (mirror == mirrors.end()) {
     out.print(
-        "  docker tag IMAGE localhost:5000/demo/app:v1\n  docker push localhost:5000/demo/app:v1\n  docker pull "
-        "localhost:16000/demo/app:v1\n");
+        "Next:\n  docker tag IMAGE localhost:{0}/demo/app:v1\n  docker push localhost:{0}/demo/app:v1\n"
+        "  docker pull localhost:{1}/demo/app:v1\n",
+        push, pull);
   } else {
-    const std::string prefix = prefix_of(*mirror);
-    out.print("  docker pull localhost:16000/{}/{}\n", prefix,
-              prefix == "docker.io" ? "library/alpine:3" : "REPOSITORY:TAG");
+    out.print("Next:\n  docker pull localhost:{}/{}{}\n", pull, mirror->server.strip_prefix,
+              mirror->host == "docker.io" ? "library/alpine:3" : "REPOSITORY:TAG");
   }
-  out.print("  kraken status\n");
+  out.print("  kraken status{}\n", admin == Ports().admin ? "" : fmt::format(" --host localhost:{}", admin));
   flush_output();
 }
 
 Result<> serve(const ServeArguments& arguments, Printer& out) {
   block_stop_signals();
   KR_TRY(const fs::path data, data_directory(arguments.data));
+  KR_CHECK(file::make_private_folder(data));
+  KR_TRY(const Trial trial, write_trial_settings(data, arguments));
   Caller caller;
   caller.use(client::Scheme::kHttp);  // whatever CA or login this user has for another cluster
-  for (const std::uint16_t port : {Ports().admin, Ports().agent_api})
-    if (caller.accepts({kLoopback, port}, 1s))
-      return fail(Code::kAlreadyExists,
-                  "port {} is in use, probably by another Kraken on this machine; stop that one first", port);
-  KR_CHECK(file::make_private_folder(data));
-  Daemon node(data, "node", Ports().admin);
-  Daemon agent(data, "agent", Ports().agent_api);
-  KR_CHECK(node.start(node_settings(data, arguments)));
+  KR_CHECK(check_ports_are_free(trial, caller));
+  Daemon node(data, "node", trial.node.admin.port);
+  Daemon agent(data, "agent", trial.agent.agent.server_port);
+  KR_CHECK(node.start());
   KR_TRY(bool runs, node.wait_until_ready(caller));
   if (runs) {
-    KR_CHECK(agent.start(agent_settings(data, arguments)));
+    KR_CHECK(agent.start());
     KR_TRY(runs, agent.wait_until_ready(caller));
   }
-  if (runs) print_addresses(data, arguments, out);
+  if (runs) print_addresses(data, trial, out);
   while (runs && !stops_within(1s)) {
     KR_CHECK(node.check_running());
     KR_CHECK(agent.check_running());
