@@ -59,6 +59,8 @@ node:
   extraVolumeMounts: []
   # Sources of variables for ${NAME} in `config`, such as a Secret with a backend's credentials.
   envFrom: []
+  # A Secret with the passwords and CAs of runtime.registries. Nodes get its keys as files in /etc/kraken/mirrors.
+  mirrorFiles: ""
   # Merged over the generated node.yaml. access.rules are added to those for admin and the agents.
   config: {}
 
@@ -107,7 +109,7 @@ runtime:
   # containerd, crio, k3s, rke2, or none to leave the workers' files alone.
   name: containerd
   # Registries that the nodes cache and the workers pull through the agent, such as [docker.io, ghcr.io, quay.io].
-  # With "*", workers try the agent for all others too.
+  # An entry may be a map, as in the nodes' registry.mirrors. With "*", workers try the agent for all others too.
   registries: []
   # Also serve their private images, to pods whose own pull secret the registry accepts.
   pullSecrets: false

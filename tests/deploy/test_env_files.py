@@ -137,6 +137,25 @@ def test_one_line_lists_the_mirrors_and_old_names_stay(from_env, tmp_path):
     assert rendered(tmp_path, "node")["registry"] == {"names": ["a:5000", "old:5000"], "mirrors": ["docker.io", "ghcr.io", "*"]}
 
 
+def test_a_mirror_and_its_files_reach_the_nodes_without_a_restart(from_env, tmp_path):
+    def started():
+        return json.loads((tmp_path / "out/goal.json").read_text())["nodes"][0]["started"]
+
+    text = "CLUSTER_NODE_1=a\nAGENT_HOSTS=a\nMIRROR_REGISTRIES=docker.io"
+    from_env(text)
+    before = started()
+    (tmp_path / "mirrors").mkdir()
+    (tmp_path / "mirrors/password").write_text("hunter2")
+    (tmp_path / "own.yaml").write_text("registry: {mirrors: [{host: old.test, username: me, password_file: /etc/kraken/mirrors/password}]}")
+    from_env(text + "\nNODE_CONFIG=own.yaml\nMIRROR_FILES=mirrors")
+    assert started() == before
+    assert (tmp_path / "out/node/a/files/mirrors/password").read_text() == "hunter2"
+    assert not (tmp_path / "out/agent/a/files/mirrors").exists()
+    assert {"docker.io", "old.test"} <= set((tmp_path / "out/agent/a/files/mirrored-registries").read_text().split())
+    from_env(text)
+    assert not (tmp_path / "out/node/a/files/mirrors").exists()
+
+
 def test_hosts_take_the_zone_of_their_first_pattern(from_env, tmp_path):
     from_env('CLUSTER_NODE_1=a\nAGENT_HOSTS=a\nZONES="b*=east, A*=west *=north"')
     assert [rendered(tmp_path, role)[role]["zone"] for role in ("node", "agent")] == ["west", "west"]

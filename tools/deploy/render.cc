@@ -48,6 +48,32 @@ std::string host_of_endpoint(const std::string& endpoint) {
   return target ? target->host : endpoint;
 }
 
+/// Returns what a running node would not take from NODE_CONFIG. It reloads its mirrors.
+std::string without_mirrors(const std::string& own) {
+  json settings = json_or_null(config::yaml_as_json(own).value_or("null"));
+  if (settings.is_null()) return own;
+  if (settings.contains("registry") && settings.at("registry").is_object()) {
+    settings.at("registry").erase("mirrors");
+    if (settings.at("registry").empty()) settings.erase("registry");
+  }
+  return settings.empty() ? "" : settings.dump();
+}
+
+/// Nodes get the files of MIRROR_FILES in /etc/kraken/mirrors.
+Result<> add_mirror_files(const fs::path& directory, FileSet& files) {
+  std::error_code ec;
+  for (const auto& entry : fs::directory_iterator(directory, ec)) {
+    const std::string name = entry.path().filename();
+    if (name.starts_with('.')) continue;
+    if (name.find_first_of(" \t\r\n\\") != std::string::npos || !fs::is_regular_file(entry.path(), ec))
+      return fail(Code::kInvalidArgument, "MIRROR_FILES: {} must be a file, without spaces or backslashes in its name",
+                  entry.path().string());
+    KR_TRY(files["mirrors/" + name], read_input(entry.path()));
+  }
+  if (ec) return fail(Code::kInvalidArgument, "MIRROR_FILES must be a directory that can be read: {}", ec.message());
+  return {};
+}
+
 class Renderer {
  public:
   Renderer(const Site& site, const fs::path& out)
@@ -218,9 +244,11 @@ class Renderer {
     if (!goal_.package.empty()) reloadable["install"]["package"] = "sha256:" + goal_.package;
     add_agent_settings(reloadable);
     KR_TRY(FileSet files, node_credentials(label, host));
+    if (!site_.text("MIRROR_FILES").empty()) KR_CHECK(add_mirror_files(site_.text("MIRROR_FILES"), files));
     KR_TRY(HostGoal goal, write_host("node", host, node_settings(label), reloadable, std::move(files)));
     KR_TRY(const auto loaded, config::load_node(load_options("node", host)));
     const config::NodeConfig& node = loaded.config;
+    all_mirrors_ = node.registry.mirrors;
     std::map<std::string, std::string> members;
     for (const auto& entry : node.hashstate) members[entry.label] = entry.host;
     if (members != site_.nodes || node.node.label != label)
@@ -259,7 +287,7 @@ class Renderer {
     if (site_.flag("CONFIGURE_RUNTIMES")) {
       std::string& list = files["mirrored-registries"];  // when it changes, host.sh configures the runtimes again
       for (const std::string& name : names_) list += name + "\n";
-      for (const std::string& name : mirrors_) list += name.substr(name.rfind('/') + 1) + "\n";
+      for (const config::Mirror& mirror : all_mirrors_) list += mirror.name() + "\n";
     }
     if (site_.flag("UNPACK_IMAGES")) files["unpack-images"] = "The deployment has enabled kraken-unpack.service.\n";
     json learned;  // a running agent follows the ring
@@ -283,13 +311,17 @@ class Renderer {
     HostGoal goal;
     goal.host = host;
     goal.has_own_settings = !own_path.empty();
-    goal.started = Digest::of(goal_.package + host + settings.dump() + own + shared_secret() + variables(role)).hex();
+    goal.started =
+        Digest::of(goal_.package + host + settings.dump() + without_mirrors(own) + shared_secret() + variables(role))
+            .hex();
     settings.update(live);
     const auto yaml = config::merge_yaml(settings.dump(), own);
     if (!yaml) return std::unexpected(yaml.error().within(own_path));
     if (goal.has_own_settings && (role == "node" ? goal_.nodes : goal_.agents).empty())
       KR_CHECK(check_own_settings(role, host, settings, own_path));
     files[role + ".yaml"] = kGeneratedHeader + *yaml;
+    std::error_code ec;
+    fs::remove_all(out_ / role / host / "files/mirrors", ec);  // A password that was removed must not be sent again.
     std::string sums;
     for (const auto& [name, content] : files) {
       KR_CHECK(write_output(out_ / role / host / "files" / name, content));
@@ -384,6 +416,7 @@ class Renderer {
   std::vector<std::string> hosts_;
   std::set<std::string> names_;
   std::vector<std::string> mirrors_;
+  std::vector<config::Mirror> all_mirrors_;  // with those of NODE_CONFIG
   Goal goal_;
 };
 

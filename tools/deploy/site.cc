@@ -74,6 +74,7 @@ std::map<std::string, Variable> known_variables() {
       {"CONFIGURE_RUNTIMES", {kFlag, "true"}},
       {"UNPACK_IMAGES", {kFlag}},
       {"MIRROR_REGISTRIES", {kMirrors}},
+      {"MIRROR_FILES", {kPath}},
       {"PULL_SECRETS", {kFlag}},
       {"TRUSTED_PROXIES", {kText}},
       {"REGISTRY_NAMES", {kEndpoints}},

@@ -57,7 +57,11 @@ app.kubernetes.io/component: {{ last . }}
 {{- if or (has . $service.hosts) (eq (int $service.port) 443) }}{{ $names = append $names $host }}{{ end }}
 {{- end }}
 {{- if (.Values.ingress).enabled }}{{ $names = append $names .Values.ingress.host }}{{ end }}
-{{- range regexFindAll "[^, ]+" (join "," .Values.runtime.registries) -1 }}
+{{- $hosts := list }}
+{{- range .Values.runtime.registries }}
+{{- if kindIs "map" . }}{{ $mirrors = append $mirrors . }}{{ else }}{{ $hosts = append $hosts . }}{{ end }}
+{{- end }}
+{{- range regexFindAll "[^, ]+" (join "," $hosts) -1 }}
 {{- if has (regexReplaceAll ":[0-9]+$" . "") $service.hosts }}{{ $names = append $names . }}{{ else }}{{ $mirrors = append $mirrors . }}{{ end }}
 {{- end }}
 names: {{ concat $names (dig "registry" "names" list .Values.node.config) | uniq | toJson }}
@@ -65,6 +69,15 @@ mirrors: {{ concat $mirrors (dig "registry" "mirrors" list .Values.node.config) 
 {{- if .Values.runtime.pullSecrets }}
 passthrough: true
 {{- end }}
+{{- end }}
+
+{{/* The nodes and their check read the mirrors' passwords and CAs. */}}
+{{- define "kraken.mirrorMount" -}}
+{{ if .Values.node.mirrorFiles }}- {name: mirrors, mountPath: /etc/kraken/mirrors, readOnly: true}{{ end }}
+{{- end }}
+
+{{- define "kraken.mirrorVolume" -}}
+{{ with .Values.node.mirrorFiles }}- {name: mirrors, secret: {secretName: {{ quote . }}}}{{ end }}
 {{- end }}
 
 {{- define "kraken.nodesDomain" -}}

@@ -67,10 +67,12 @@ spec:
             - {name: config, mountPath: /etc/kraken}
             {{- if $hasNodes }}
             - {name: tls, mountPath: /tls}
+            {{- include "kraken.mirrorMount" . | nindent 12 }}
             {{- end }}
       volumes:
         - name: config
           configMap: {name: {{ $name }}}
         {{- if $hasNodes }}
+        {{- include "kraken.mirrorVolume" . | nindent 8 }}
         {{- include "kraken.certificateVolumes" . | nindent 8 }}
         {{- end }}

@@ -71,6 +71,7 @@ spec:
           resources: {{ toJson .Values.node.resources }}
           volumeMounts:
             - {name: config, mountPath: /etc/kraken}
+            {{- include "kraken.mirrorMount" . | nindent 12 }}
             - {name: tls, mountPath: /tls, readOnly: true}
             - {name: data, mountPath: /var/lib/kraken}
             {{- if $zone }}
@@ -84,6 +85,7 @@ spec:
         {{- with .Values.node.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
         - name: config
           configMap: {name: {{ include "kraken.configMap" (list . "node") }} }
+        {{- include "kraken.mirrorVolume" . | nindent 8 }}
         {{- include "kraken.certificateVolumes" . | nindent 8 }}
         {{- if $zone }}
         - {name: zone, emptyDir: {}}

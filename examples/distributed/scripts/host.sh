@@ -10,6 +10,7 @@ umask 022
 # shellcheck source=/dev/null
 source ./settings
 etc=/etc/kraken unit=kraken-$role stage=/usr/lib/kraken-stage
+delivered=$(sed -n 's|^[0-9a-f]*  \(mirrors/.*\)|\1|p' "$etc/.$role.files" 2>/dev/null || true) # the earlier MIRROR_FILES
 source ./host_checks.sh
 
 die() { echo "$1" >&2 && exit 1; }
@@ -89,11 +90,12 @@ place_files() {
   (cd files && sha256sum --check --quiet ../SHA256SUMS)
   while read -r _ name; do
     case $name in
-      *.key | */users) place "files/$name" "$1/$name" kraken 600 ;;
+      *.key | */users | mirrors/*) place "files/$name" "$1/$name" kraken 600 ;;
       node.yaml) place "files/$name" "$1/$name" root 640 ;; # may hold a backend's credentials
       *) place "files/$name" "$1/$name" root 644 ;;
     esac
   done <SHA256SUMS
+  for name in $delivered; do [ -e "files/$name" ] || rm -f "$1/$name"; done
   {
     [ ! -s variables ] || printf '%s\n' "$begin" "$(<variables)" "$end"
     grep -Esv '^(ENABLE_AUTH|AUTH_SECRET|KRAKEN_TOKEN)=' /etc/default/kraken | sed "/^$begin/,/^$end/d" || true
