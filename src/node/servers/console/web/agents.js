@@ -2,7 +2,7 @@
 
 import {get, latestOnly, poll, rememberQuery} from "./api.js";
 import {html, render} from "./dom.js";
-import {bytes, count, duration, plural} from "./format.js";
+import {bytes, count, duration, plural, podNames} from "./format.js";
 import {badge, bar, card, empty, footnote, heading, prose, searchBox, strong, table, time} from "./widgets.js";
 
 const COLUMNS = {
@@ -19,7 +19,7 @@ const COLUMNS = {
 
 const PREHEATS_SHOWN = 20;
 const PREHEAT_COLUMNS = {
-  Image: job => strong(job.image),
+  Image: job => strong(podNames(job.image)),
   State: job => badge(job.state, {SUCCESS: "good", FAIL: "bad"}[job.state]),
   Targets: job => [`${job.done} of ${job.of}`, job.failed > 0 && `, ${job.failed} failed`],
   Fetched: job => bar(job.done_bytes, job.total_bytes, bytes(job.done_bytes)),

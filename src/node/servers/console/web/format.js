@@ -9,6 +9,10 @@ export const percent = (part, whole) => (whole ? `${Math.floor((100 * part) / wh
 export const shortDigest = digest => digest.slice(0, 19);
 export const capitalize = text => text.charAt(0).toUpperCase() + text.slice(1);
 
+/** Replaces each stored name of a mirrored repository, ns--HOST-PORT/NAME, with the one that a pod uses. */
+export const podNames = text =>
+  text?.replace(/(?<![\w.-])ns--([a-z0-9.-]+?)(?:-(\d{2,5}))?\//g, (_, host, port) => (port ? `${host}:${port}/` : `${host}/`));
+
 /** In powers of 1024, like the command line. */
 export function bytes(value) {
   if (!Number.isFinite(value)) return NONE;

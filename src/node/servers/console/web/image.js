@@ -2,7 +2,7 @@
 
 import {get} from "./api.js";
 import {html, render} from "./dom.js";
-import {bytes, capitalize, shortDigest} from "./format.js";
+import {bytes, capitalize, podNames, shortDigest} from "./format.js";
 import {AGENT_ADDRESS, arrayOf, hubCommand, isAttestation, isDigest, kindOf, loadImage, platformName, pullCommand} from "./oci.js";
 import {
   badge, bar, card, command, copyButton, digest, empty, facts, footnote, heading, link, strong, table, time,
@@ -97,7 +97,7 @@ function configCard(image) {
 export async function showImage({root, query: {name, reference = "latest"}, session, signal}) {
   const view = html("div", {class: "stack"}, empty("Loading…"));
   const title = isDigest(reference) ? `${name}@${shortDigest(reference)}` : `${name}:${reference}`;
-  root.append(heading(title, null, [link("repositories", {}, "Repositories"), link("tags", {name}, name)]), view);
+  root.append(heading(podNames(title), null, [link("repositories", {}, "Repositories"), link("tags", {name}, podNames(name))]), view);
 
   const [{value: image, reason}, past] = await Promise.allSettled([
     loadImage(name, reference, signal),

@@ -2,10 +2,10 @@
 
 import {get, poll} from "./api.js";
 import {html, render} from "./dom.js";
-import {bytes, count, duration} from "./format.js";
+import {bytes, count, duration, podNames} from "./format.js";
 import {badge, bar, card, empty, heading, muted, prose, strong, table, time} from "./widgets.js";
 
-const title = job => [strong(job.kind), ` ${job.subject}`, job.dry_run && muted(" (dry run)")];
+const title = job => [strong(job.kind), ` ${podNames(job.subject)}`, job.dry_run && muted(" (dry run)")];
 
 function progress({done, total, phase}) {
   if (total) return bar(done, total, `${count(done)} of ${count(total)} ${phase}`);

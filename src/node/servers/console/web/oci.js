@@ -1,7 +1,7 @@
 // Loads and interprets manifests. The registry validates descriptors, but a config may contain anything.
 
 import {get} from "./api.js";
-import {sum} from "./format.js";
+import {podNames, sum} from "./format.js";
 
 export const AGENT_ADDRESS = "localhost:16000";
 
@@ -65,6 +65,9 @@ export function pullCommand(address, name, reference, image) {
   if (kind === "Model" || kind === "Directory")
     return `kraken pull ${address}/${name}${isDigest(reference) ? "@" : ":"}${reference} --to ${name.split("/").at(-1)}`;
   if (kind === "Helm chart" && !isDigest(reference)) return `helm pull oci://${address}/${name} --version ${reference}`;
+  // A host's runtime asks its agent for a mirrored image.
+  if (address === AGENT_ADDRESS && kind.startsWith("Image") && podNames(name) !== name)
+    return `crictl pull ${podNames(name)}${isDigest(reference) ? "@" : ":"}${reference}`;
   return `${kind.startsWith("Image") ? "docker" : "oras"} pull ${address}/${name}${isDigest(reference) ? "@" : ":"}${reference}`;
 }
 

@@ -9,10 +9,11 @@ const PARALLEL_REQUESTS = 4;
 
 /** A node limits the names that one request searches, so a page can take several. */
 async function loadPage(path, sort, field, search, after, signal) {
+  const q = field === "repositories" ? search?.replace(":", "-") : search; // A stored name has "-" before a port.
   const items = [];
   let next = after;
   do {
-    const page = await get(path, {q: search, sort, after: next, limit: PAGE_SIZE - items.length}, signal);
+    const page = await get(path, {q, sort, after: next, limit: PAGE_SIZE - items.length}, signal);
     items.push(...page[field]);
     next = page.next;
   } while (next && items.length < PAGE_SIZE);

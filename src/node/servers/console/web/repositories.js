@@ -2,7 +2,7 @@
 
 import {get, withQuery} from "./api.js";
 import {html, render} from "./dom.js";
-import {bytes, count} from "./format.js";
+import {bytes, count, podNames} from "./format.js";
 import {AGENT_ADDRESS, kindOf, loadImage, pullCommand} from "./oci.js";
 import {pagedList} from "./paged_list.js";
 import {badge, copyButton, digest, heading, icon, link, muted, strong, time} from "./widgets.js";
@@ -31,7 +31,7 @@ export async function showRepositories({root, query, signal}) {
     return {total, size, newest: tags};
   }
   const columns = {
-    Repository: ({name}) => link("tags", {name}, html("span", {class: "named"}, icon("repositories"), strong(name))),
+    Repository: ({name}) => link("tags", {name}, html("span", {class: "named"}, icon("repositories"), strong(podNames(name)))),
     Tags: detail(({total}) => count(total)),
     Size: detail(({size}) => html("span", {class: "nowrap"}, size)),
     Newest: detail(({newest}, {name}) => newest[0] && newest.map(({tag}) => link("image", {name, reference: tag}, badge(tag)))),
@@ -72,7 +72,7 @@ export async function showTags({root, query, signal}) {
     : {path: catalogPath("tags", name), field: "tags", sort: view === "newest" && "time", whenEmpty: "This repository has no tags."};
   const size = html("span", {}, "…");
   root.append(
-    heading(name, ["Size: ", size], [link("repositories", {}, "Repositories")]),
+    heading(podNames(name), ["Size: ", size], [link("repositories", {}, "Repositories")]),
     html("nav", {class: "toolbar views", "aria-label": "View"}, Object.entries(VIEWS).map(([key, title]) =>
       html("a", {href: withQuery("#/tags", {name, view: key}), "aria-current": key === view && "page"}, title))),
     pagedList({...source, columns, detailsOf, query, signal}));

@@ -2,7 +2,7 @@
 
 import {get, poll} from "./api.js";
 import {html, render} from "./dom.js";
-import {bytes, count, percent} from "./format.js";
+import {bytes, count, percent, podNames} from "./format.js";
 import {badge, bar, card, empty, footnote, heading, link, muted, prose, table} from "./widgets.js";
 
 const withBytes = (number, size) => (number || size ? [count(number), muted(` (${bytes(size)})`)] : null);
@@ -33,8 +33,8 @@ export async function showUsage({root, query, signal}) {
   await poll(signal, 15, async () => {
     const {teams, repositories, subjects, incomplete} = await get("/usage", {repositories: query.team}, signal);
     render(view,
-      card("Teams", table(teams, {Team: row => link("usage", {team: row.name}, row.name), Quota: quota, ...STORAGE}, "Nothing is stored yet.")),
-      query.team && card("Repositories", table(repositories, {Repository: row => row.name, ...STORAGE}, "None.")),
+      card("Teams", table(teams, {Team: row => link("usage", {team: row.name}, podNames(`${row.name}/`).slice(0, -1)), Quota: quota, ...STORAGE}, "Nothing is stored yet.")),
+      query.team && card("Repositories", table(repositories, {Repository: row => podNames(row.name), ...STORAGE}, "None.")),
       card("Subjects", table(subjects, {Subject: row => row.name, ...TRAFFIC}, "Nobody has pushed in the last hour.")),
       incomplete.map(text => footnote(prose(`Incomplete: ${text}`))));
   });

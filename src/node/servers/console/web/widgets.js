@@ -2,7 +2,7 @@
 
 import {withQuery} from "./api.js";
 import {html, svg} from "./dom.js";
-import {NONE, duration, shortDigest} from "./format.js";
+import {NONE, duration, podNames, shortDigest} from "./format.js";
 
 const ICONS = {
   overview: "M2 10h4l2-6 4 12 2-6h4",
@@ -35,7 +35,7 @@ export const digest = value => html("code", {class: "digest", title: value}, sho
 export const badge = (text, tone) => html("span", {class: `badge ${tone ?? ""}`}, tone && icon(tone), text);
 
 /** Text in which `backticks` mark commands, as in the node's messages. */
-export const prose = text => text.split("`").map((part, i) => (i % 2 ? html("code", {}, part) : part));
+export const prose = text => text.split("`").map((part, i) => (i % 2 ? html("code", {}, part) : podNames(part)));
 
 export function heading(title, subtitle, trail = []) {
   document.title = `${title} · Kraken`;
