@@ -440,6 +440,10 @@ net::Task<ClientResponse> ClientImpl::exchange(const ClientRequest& request, Lea
     impl.lease.discard_idle();
     impl.reusable = false;
   }
+  if (response.status >= 500 && limits.age_max) {
+    impl.lease.discard_idle();
+    impl.reusable = false;
+  }
   if (!parser.is_done()) {
     impl.body.done = false;
     if (parser.chunked())
@@ -517,7 +521,9 @@ net::Task<std::string> ClientResponse::read_line(std::size_t bytes_max) {
 Client::Client(net::FilePool& pool, ClientLimits limits) : impl_(std::make_shared<ClientImpl>(&pool, limits)) {}
 Client::~Client() = default;
 
-ClientLimits outbound(std::shared_ptr<net::Pace> pace) { return {.pace = std::move(pace), .proxies = Proxies::system()}; }
+ClientLimits outbound(std::shared_ptr<net::Pace> pace) {
+  return {.pace = std::move(pace), .proxies = Proxies::system(), .age_max = std::chrono::seconds(60)};
+}
 
 bool Client::has_identity() const { return impl_->has_identity(); }
 

@@ -112,9 +112,11 @@ struct ClientLimits {
   /// Of one who speaks to the cluster alone: TLS with these, and plain where that is refused and allowed.
   std::shared_ptr<const net::Certificates> certificates = nullptr;
   std::shared_ptr<const Proxies> proxies = nullptr;  // null: always dials directly
+  /// For names that may move to another address: no connection is reused beyond this age, or after its host's 5xx.
+  std::optional<Duration> age_max = std::nullopt;
 };
 
-/// For a client of services outside the cluster: it uses the proxies in the environment.
+/// For a client of services outside the cluster: it uses the proxies in the environment, and follows changes in DNS.
 ClientLimits outbound(std::shared_ptr<net::Pace> pace = nullptr);
 
 class Client {

@@ -40,9 +40,11 @@ LoopPool::Host& LoopPool::host_of(const std::string& key) {
 
 /// A new connection is used even if it was closed: its request reports why.
 bool LoopPool::is_usable(const Host& host, ClientConnection& connection) const {
-  return !connection.reused ||
-         (connection.generation == *host.generation && net::steady_now() - connection.idle_since <= limits_.idle_keep &&
-          connection.wire.stream.pending() == net::Stream::Pending::kNothing);
+  if (!connection.reused) return true;
+  const MonotonicTime now = net::steady_now();
+  return connection.generation == *host.generation && now - connection.idle_since <= limits_.idle_keep &&
+         now - connection.opened <= limits_.age_max.value_or(Duration::max()) &&
+         connection.wire.stream.pending() == net::Stream::Pending::kNothing;
 }
 
 ConnectionPtr LoopPool::take_idle(Host& host) {

@@ -9,6 +9,7 @@
 #include "http/wire.h"
 #include "src/net/event.h"
 #include "src/net/scope.h"
+#include "src/net/timer.h"
 
 namespace kraken::http {
 
@@ -20,6 +21,7 @@ struct ClientConnection {
   Wire wire;
   std::optional<Proxy> proxy;  // that takes its plain requests; none in a tunnel
   bool reused = false;
+  MonotonicTime opened = net::steady_now();
   MonotonicTime idle_since{};
   std::uint64_t generation = 0;  // of its host, when it became idle
   Duration unacknowledged_max{};

@@ -82,6 +82,24 @@ TEST_F(ClientTest, GetsAndReusesItsConnection) {
   EXPECT_EQ(1, connections);
 }
 
+TEST_F(ClientTest, DialsAnOutsideServiceAgainAfterAServerErrorAndWithAge) {
+  std::atomic<int> connections{0};
+  RawServer one([&](int fd, int) {
+    ++connections;
+    for (std::string head; !(head = read_request_head(fd)).empty();)
+      say(fd, fmt::format("HTTP/1.1 {} X\r\nContent-Length: 0\r\n\r\n", head.substr(5, 3)));
+  });
+  const auto dials_for = [&](Duration age_max, std::initializer_list<const char*> targets) {
+    Client outside(pool, {.age_max = age_max});
+    const int before = connections;
+    for (const char* target : targets) EXPECT_TRUE(net::block_on(loops.at(0).executor(), fetch(outside, get(one.port(), target))));
+    return connections - before;
+  };
+  EXPECT_EQ(1, dials_for(std::chrono::hours(1), {"/200", "/404", "/200"}));
+  EXPECT_EQ(2, dials_for(std::chrono::hours(1), {"/200", "/503", "/200"}));
+  EXPECT_EQ(2, dials_for(Duration::zero(), {"/200", "/200"}));
+}
+
 TEST_F(ClientTest, SendsBodiesOfEveryKind) {
   router.add(Method::kPut, "/echo", echo);
   serve();
