@@ -76,6 +76,8 @@ struct [[nodiscard]] Error {
 
   bool retryable() const noexcept { return info(code).retryable; }
   bool is_refusal() const noexcept { return refused != Refused::kNothing; }
+  /// An upstream has refused this object to the whole cluster. That is an answer, whereas other denials are outages.
+  bool is_withheld() const noexcept { return code == Code::kDenied && is_refusal() && blame == Blame::kBackend; }
   /// The same error under another code.
   Error as(Code other) const { return {other, detail, refused, retry_after_s, blame}; }
   /// "not_found: tag library/app:v1"

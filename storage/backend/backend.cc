@@ -14,7 +14,7 @@ constexpr std::size_t kKeysMax = 200'000;  // that are looked through for names
 }  // namespace
 
 Error blamed(Error error) {
-  if (error.code == Code::kCancelled) return error;
+  if (error.code == Code::kCancelled || error.is_withheld()) return error;
   constexpr Code kAboutObject[] = {Code::kNotFound, Code::kTooLarge,       Code::kCorrupt,
                                    Code::kConflict, Code::kDigestMismatch, Code::kOutcomeUnknown};
   // A rate limit or a server error is the same for all nodes, but each has its own credentials and its own route.

@@ -5,6 +5,7 @@
 // Errors mean the same for every type: kNotFound, there is no such object. kDenied, a login, a right or room is
 // missing, and somebody has to give it. kUnsupported, the type cannot do it. kDigestMismatch, what the service has is
 // not what was sent. kOutcomeUnknown, of what changes something: it may happen yet. Any other: it may succeed later.
+// An upstream that gives no content has answered with kNotFound or with Error::is_withheld, or else is unavailable.
 // Threads: any loop. What is passed by pointer or descriptor is the caller's until the call returns.
 
 #include <cstdint>
@@ -49,6 +50,7 @@ struct File {
 };
 
 class HubClient;
+class Registry;
 
 class Backend {
  public:
@@ -89,6 +91,8 @@ class Backend {
   virtual Requests requests() const { return {}; }
   /// Null unless it is a Hugging Face hub.
   virtual HubClient* hub() { return nullptr; }
+  /// Null unless it is an upstream registry.
+  virtual Registry* registry() { return nullptr; }
 };
 
 /// Sets Error::blame on a failure of a request to a backend.

@@ -66,15 +66,21 @@ Result<> CircuitBreaker::may_ask() {
   return {};
 }
 
+void CircuitBreaker::count(const Error* error) {
+  const bool is_answer = error == nullptr || (error->code == Code::kNotFound && !error->is_refusal());
+  const std::scoped_lock lock(mutex_);
+  ++(is_answer ? requests_.succeeded : requests_.failed);
+}
+
 void CircuitBreaker::note(const Error* error, Duration took, const std::string& object) {
-  if (error != nullptr && error->refused == Refused::kPaused) return;
   const bool gave_up = error != nullptr && error->code == Code::kCancelled && took >= kPatience;
   if (error != nullptr && error->code == Code::kCancelled && !gave_up) return;  // nobody knows
+  count(error);
+  if (error != nullptr && error->refused == Refused::kPaused) return;
   const bool is_silent =
       gave_up || (error != nullptr && (error->code == Code::kUnavailable || error->code == Code::kClosed ||
                                        error->code == Code::kDeadlineExceeded));
   const std::scoped_lock lock(mutex_);
-  ++(error == nullptr || error->code == Code::kNotFound ? requests_.succeeded : requests_.failed);
   if (!is_silent) {
     silent_ = 0;
     pause_ = {};

@@ -41,6 +41,7 @@ class CircuitBreaker final : public Backend {
   net::Task<void> check_login() override;
   Requests requests() const override;
   HubClient* hub() override { return inner_->hub(); }
+  Registry* registry() override { return inner_->registry(); }
 
  private:
   template <class T>
@@ -55,6 +56,7 @@ class CircuitBreaker final : public Backend {
   /// The same, and this is the request that tries it.
   Result<> may_ask();
   net::Task<std::unique_ptr<Download>> whole_range(std::string key, std::uint64_t offset, std::uint64_t length);
+  void count(const Error* error);
   void note(const Error* error, Duration took, const std::string& object);
 
   const std::unique_ptr<Backend> inner_;

@@ -33,6 +33,10 @@ class Deferred final : public Backend {
     const auto backend = get();
     return backend ? (*backend)->hub() : nullptr;
   }
+  Registry* registry() override {
+    const auto backend = get();
+    return backend ? (*backend)->registry() : nullptr;
+  }
 
  private:
   const Setup setup_;

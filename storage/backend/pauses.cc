@@ -27,8 +27,8 @@ struct Pauses::State {
 
     Error error_at(MonotonicTime now) const {
       const auto seconds = std::max<std::int64_t>(std::chrono::ceil<std::chrono::seconds>(until - now).count(), 1);
-      return {error.code, fmt::format("{} (requests resume in {} s)", error.detail, seconds), Refused::kPaused,
-              static_cast<std::uint32_t>(seconds)};
+      const std::string note = error.is_withheld() ? "" : fmt::format(" (requests resume in {} s)", seconds);
+      return {error.code, error.detail + note, Refused::kPaused, static_cast<std::uint32_t>(seconds), error.blame};
     }
   };
 

@@ -6,7 +6,10 @@
 
 #include "src/base/file.h"
 #include "src/base/rng.h"
+#include "src/base/text.h"
+#include "src/core/manifest.h"
 #include "storage/backend/backends.h"
+#include "storage/backend/registry/registry.h"
 
 namespace kraken::backend {
 namespace {
@@ -62,17 +65,74 @@ net::Task<bool> try_sample(Backend& backend, Sample sample) {
   co_return std::unexpected(std::move(removed).error().within(fmt::format("deleting {}", what)));
 }
 
+/// A lookup that finds nothing does not show that a registry has answered it, or that it would serve anything.
+net::Task<void> try_registry(RegistryClient& client, Result<Object> absent) {
+  const RegistryClient::Options& options = client.options();
+  KR_CO_TRY(const auto greeting, co_await client.greet());
+  if (greeting.status == 404 || absent)
+    co_return fail(Code::kProtocol,
+                   "{} has no registry API at {}/v2/; if that is below a path, give the mirror a `url` with the path",
+                   options.address.host, options.api_path);
+  const bool wants_password = greeting.status == 401 && absent.error().is_refusal() &&
+                              !lower_case(greeting.headers.get("WWW-Authenticate").value_or("")).contains("bearer");
+  if (wants_password && options.credentials.empty() && !options.secrets)
+    co_return fail(Code::kDenied,
+                   "{} requires a username and password; add an account to its entry, or test a public image with "
+                   "--image",
+                   options.address.host);
+  co_return Result<>();
+}
+
 /// It says "not found" of what is not there, or that nobody without a login may know.
 net::Task<std::string> try_upstream(const Place& place) {
   KR_CO_CHECK(co_await place.backend->check_login());
   const auto found = co_await place.backend->stat(place.absent_key());
-  if (found || found.error().code == Code::kNotFound) co_return "good; read-only";
-  if (found.error().code == Code::kDenied)
-    co_return "reachable, but denies requests for missing objects: " + found.error().detail;
-  co_return std::unexpected(found.error());
+  const bool is_denied = !found && found.error().code == Code::kDenied;
+  if (!found && !is_denied && found.error().code != Code::kNotFound) co_return std::unexpected(found.error());
+  if (Registry* const registry = place.backend->registry())
+    KR_CO_CHECK(co_await try_registry(registry->client(), found));
+  if (is_denied) co_return "reachable, but denies requests for missing objects: " + found.error().detail;
+  co_return "good; read-only";
+}
+
+/// The last layer of the image, or of an index's first platform.
+net::Task<Descriptor> find_layer(const Place& place, Repository repository, Digest digest) {
+  for (int depth = 0; depth <= kIndexDepthMax; ++depth) {
+    const std::string key = place.layout.blob(repository.str(), digest);
+    if (Registry* const registry = place.backend->registry()) registry->expect_manifest(key);
+    KR_CO_TRY(const std::string body, co_await place.backend->read_small(key, kManifestBytesMax));
+    if (Digest::of(body) != digest) co_return fail(Code::kDigestMismatch, "it does not match {}", digest.str());
+    KR_CO_TRY(const Manifest manifest, Manifest::parse(body, ""));
+    if (manifest.references.empty()) break;
+    if (!manifest.references.front().is_child()) co_return manifest.references.back();
+    digest = manifest.references.front().digest;
+  }
+  co_return fail(Code::kInvalidArgument, "it leads to no layer; name another image");
+}
+
+net::Task<void> read_start(Backend& backend, std::string key) {
+  KR_CO_TRY(const auto download, co_await backend.open(std::move(key), 0));
+  std::vector<char> start(1024);
+  KR_CO_CHECK(co_await download->read(start));
+  co_return Result<>();
 }
 
 }  // namespace
+
+net::Task<std::string> try_image(const Backends& backends, QualifiedTag image) {
+  const Place* const of_tag = backends.for_tag(image.repository, image.tag);
+  const Place* const of_blobs = backends.for_blobs(image.repository.str());
+  if (of_tag == nullptr || of_blobs == nullptr)
+    co_return fail(Code::kNotFound, "no mirror or backend covers this name");
+  const auto digest = co_await of_tag->tag(image.repository, image.tag);
+  if (!digest) co_return std::unexpected(digest.error().within("reading the tag"));
+  const auto layer = co_await find_layer(*of_blobs, image.repository, *digest);
+  if (!layer) co_return std::unexpected(layer.error().within("reading the manifest"));
+  const auto read =
+      co_await read_start(*of_blobs->backend, of_blobs->layout.blob(image.repository.str(), layer->digest));
+  if (!read) co_return std::unexpected(read.error().within("reading a layer"));
+  co_return "good; read the manifest and the start of a layer";
+}
 
 net::Task<std::string> try_out(const Place& place) {
   if (!place.is_written) co_return co_await try_upstream(place);

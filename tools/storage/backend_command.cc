@@ -17,14 +17,28 @@ namespace {
 struct BackendArguments {
   std::string file = "/etc/kraken/node.yaml";
   std::string secrets;
+  std::string image;
 
   void declare(Options& options) {
     options.add("-c,--config,file", file, arg::kFile, "Read this node configuration file").shows_default();
     options.add("--secrets", secrets, arg::kFile, "Merge this file of passwords and tokens over the configuration");
+    options.add("--image", image, arg::kText, "Instead, pull the manifest and the start of a layer of this NAME:TAG");
   }
 };
 
 constexpr Duration kEachMax = std::chrono::seconds(30);
+
+/// `name` is a pod's or the cluster's. No node is asked for it, because none may run yet.
+net::Task<std::string> try_named_image(const backend::Backends& backends, std::string name) {
+  const std::size_t start = begins_with_host(name) ? name.find('/') + 1 : 0;
+  KR_CO_TRY(QualifiedTag image, QualifiedTag::parse(name.substr(start)));
+  if (start > 0) {
+    KR_CO_TRY(const auto stored, backends.mirror_of(name.substr(0, start - 1), image.repository));
+    if (!stored) co_return fail(Code::kNotFound, "{} is not in registry.mirrors", name.substr(0, start - 1));
+    image.repository = *stored;
+  }
+  co_return co_await backend::try_image(backends, std::move(image));
+}
 
 Outcome check_backends(const BackendArguments& arguments) {
   config::LoadOptions options = service_options(arguments.file);
@@ -36,16 +50,21 @@ Outcome check_backends(const BackendArguments& arguments) {
   net::Loops loops(1, "backends");
   net::FilePool files(1, 64);
   bool all_good = true;
-  Rows rows{{"backend", "result"}};
+  Rows rows{{arguments.image.empty() ? "backend" : "image", "result"}};
   {
     http::Client client(files, http::outbound());
     const backend::Backends backends = backend::Backends::make(loaded->config, client, files);
     if (backends.empty()) return failure(Error{Code::kNotFound, arguments.file + " configures no backend"});
-    for (const auto& place : backends.places()) {
-      auto trying = net::with_deadline(kEachMax, backend::try_out(*place), "the backend");
+    const auto report = [&](std::string name, net::Task<std::string> trial) {
+      auto trying = net::with_deadline(kEachMax, std::move(trial), "the backend");
       const auto tried = net::block_on(loops.at(0).executor(), std::move(trying));
       all_good = all_good && tried.has_value();
-      rows.push_back({pod_name(place->name), quote_node(tried ? *tried : tried.error().detail)});
+      rows.push_back({std::move(name), quote_node(tried ? *tried : tried.error().detail)});
+    };
+    if (arguments.image.empty()) {
+      for (const auto& place : backends.places()) report(pod_name(place->name), backend::try_out(*place));
+    } else {
+      report(arguments.image, try_named_image(backends, arguments.image));
     }
     loops.stop();
   }
@@ -58,7 +77,8 @@ Commands backend_commands() {
   return {command_group("backend", "Check storage backends"),
           command<check_backends, BackendArguments>(
               "backend check", "Test each configured backend: connect, authenticate, write, read and delete",
-              "Example:\n  kraken backend check --config /etc/kraken/node.yaml")};
+              "Examples:\n  kraken backend check --config /etc/kraken/node.yaml\n"
+              "  kraken backend check --image registry.example.com/team/app:v1")};
 }
 
 }  // namespace kraken::tools

@@ -29,7 +29,7 @@ std::vector<std::string> scopes_for(const Challenge& challenge, const std::strin
     if (scope.starts_with(own)) {
       for (const std::string_view action : split(scope.substr(own.size()), ','))
         if (!actions.contains(action)) actions += fmt::format(",{}", action);
-    } else if (scope.starts_with("repository:") && scope.ends_with(":pull")) {
+    } else if ((scope.starts_with("repository:") && scope.ends_with(":pull")) || scope == "registry:catalog:*") {
       scopes.emplace_back(scope);
     }
   }
@@ -37,13 +37,18 @@ std::vector<std::string> scopes_for(const Challenge& challenge, const std::strin
   return scopes;
 }
 
+/// "blobs" of "/v2/library/app/blobs/sha256:..".
+std::string_view folder_of(const http::ClientRequest& request) {
+  std::string_view path = std::string_view(request.target).substr(0, request.target.find('?'));
+  path = path.substr(0, path.rfind('/'));
+  return path.substr(path.rfind('/') + 1);
+}
+
 /// Registries limit these separately. Docker Hub counts only the GET of a manifest.
 std::string rate_key_of(const http::ClientRequest& request) {
   if (request.method != http::Method::kGet && request.method != http::Method::kHead) return "writes";
-  std::string_view path = std::string_view(request.target).substr(0, request.target.find('?'));
-  path = path.substr(0, path.rfind('/'));
-  if (path.ends_with("/manifests")) return fmt::format("manifests {}", http::name_of(request.method));
-  return fmt::format("{} {}", request.host, path.substr(path.rfind('/') + 1));
+  if (folder_of(request) == "manifests") return fmt::format("manifests {}", http::name_of(request.method));
+  return fmt::format("{} {}", request.host, folder_of(request));
 }
 
 Pauses::Keys login_key_of(const RegistryCredentials::Value& credentials) {
@@ -51,6 +56,12 @@ Pauses::Keys login_key_of(const RegistryCredentials::Value& credentials) {
 }
 
 bool is_streamed(const http::ClientRequest& request) { return std::holds_alternative<http::BodySource>(request.body); }
+
+std::optional<Challenge> bearer_challenge(const http::ClientResponse& response) {
+  for (Challenge& one : parse_challenges(response.headers.get("WWW-Authenticate").value_or("")))
+    if (one.scheme == "bearer") return std::move(one);
+  return std::nullopt;
+}
 
 struct IssuedToken {
   std::string token{}, access_token{};
@@ -63,6 +74,25 @@ struct IssuedToken {
 http::Headers accepting_manifests() {
   return {{"Accept", fmt::format("{}, {}, {}, {}", media_type::kOciManifest, media_type::kOciIndex,
                                  media_type::kDockerManifest, media_type::kDockerList)}};
+}
+
+bool refuses_head(int status) {
+  constexpr int kSameForGet[] = {401, 407, 408, 429};
+  return status == 501 || (status / 100 == 4 && std::ranges::count(kSameForGet, status) == 0);
+}
+
+void replace_head(http::ClientRequest& request) {
+  request.method = http::Method::kGet;
+  if (folder_of(request) == "blobs") request.headers.set("Range", range_header(0, 1));
+}
+
+http::ClientRequest RegistryClient::request_for(http::Method method, std::string_view path) const {
+  http::ClientRequest request;
+  address(request);
+  request.method = method;
+  request.target = fmt::format("{}/v2/{}", options_.api_path, path);
+  request.timeout = options_.timeout;
+  return request;
 }
 
 void RegistryClient::address(http::ClientRequest& request) const {
@@ -84,7 +114,7 @@ net::Task<http::ClientResponse> RegistryClient::exchange_once(http::ClientReques
   // A form contains credentials, which must not follow a redirect.
   const bool is_form = request.headers.first("Content-Type") == kForm;
   if (is_read || (response.status >= 307 && !is_streamed(request) && !is_form)) {
-    KR_CO_TRY(response, co_await follow(client_, request, std::move(response), options_.elsewhere));
+    KR_CO_TRY(response, co_await follow_redirects(request, std::move(response)));
   }
   if (response.status == 429) co_return co_await accepted(std::move(response), request.host);
   co_return std::move(response);
@@ -94,17 +124,23 @@ net::Task<http::ClientResponse> RegistryClient::send_as(http::ClientRequest requ
   address(request);
   if (!authorization.empty()) request.headers.set("Authorization", std::move(authorization));
   KR_CO_TRY(auto response, co_await send_with_retries(client_, request));
-  co_return co_await follow(client_, request, std::move(response), options_.elsewhere);
+  co_return co_await follow_redirects(request, std::move(response));
+}
+
+net::Task<http::ClientResponse> RegistryClient::follow_redirects(http::ClientRequest& request,
+                                                                 http::ClientResponse response) {
+  const bool is_download = request.method == http::Method::kGet && folder_of(request) == "blobs";
+  KR_CO_TRY(auto last, co_await follow(client_, request, std::move(response), options_.elsewhere));
+  if (is_download && last.status == 403 && !is_own(request.host, request.port))
+    co_return fail(Code::kDenied, "{} redirected to {}, which returned HTTP 403; check that no proxy blocks that host",
+                   options_.address.host, request.host);
+  co_return std::move(last);
 }
 
 net::Task<http::ClientResponse> RegistryClient::greet() {
   const Pauses::Keys keys{.rate = "ping"};
   KR_CO_CHECK(co_await options_.pauses.admit(keys, {}));
-  http::ClientRequest request;
-  address(request);
-  request.target = "/v2/";
-  request.timeout = options_.timeout;
-  KR_CO_TRY(auto response, co_await client_.send(std::move(request)));
+  KR_CO_TRY(auto response, co_await client_.send(request_for(http::Method::kGet, "")));
   Error limited = as_refusal({Code::kOverloaded, options_.address.host + " returned HTTP 429"}, response);
   options_.pauses.record(keys, response.status == 429 ? &limited : nullptr);
   KR_CO_CHECK(co_await discard_body(response));
@@ -136,11 +172,18 @@ net::Task<http::ClientResponse> RegistryClient::send(http::ClientRequest request
     }
     KR_CO_TRY(auto response, co_await exchange(request));
     const bool is_registry = is_own(request.host, request.port);
+    // Older registries answer a route that they lack in this way.
+    if (response.status == 401 && folder_of(request) == "referrers" && !response.headers.has("WWW-Authenticate"))
+      co_return std::move(response);
     // ECR returns 403 for an expired password.
     const bool is_rejected = response.status == 401 || (response.status == 403 && used.header.starts_with("Basic "));
     if (is_rejected && login != nullptr && request.headers.has("Authorization")) {
       login->drop(used);
       if (used.header.starts_with("Basic ")) credentials_.reject(used.credentials);
+      if (response.status == 403 && is_registry && !is_streamed(request) && answered.insert(true).second) {
+        const auto renewed = co_await login->get();
+        if (renewed && renewed->header != used.header) continue;
+      }
     }
     if (is_registry && used.header.starts_with("Basic ") && options_.pauses_logins) {
       if (response.status != 401) options_.pauses.record(login_key_of(used.credentials), nullptr);
@@ -154,13 +197,11 @@ net::Task<http::ClientResponse> RegistryClient::send(http::ClientRequest request
 }
 
 net::Task<void> RegistryClient::check_password(Authorization used) {
-  http::ClientRequest request;
-  address(request);
-  request.target = "/v2/";
-  request.timeout = options_.timeout;
+  http::ClientRequest request = request_for(http::Method::kGet, "");
   request.headers.set("Authorization", used.header);
   KR_CO_TRY(const auto response, co_await client_.send(std::move(request)));
-  if (response.status != 401) co_return Result<>();
+  // A registry that wants tokens takes no password here, however good it is.
+  if (response.status != 401 || bearer_challenge(response)) co_return Result<>();
   Error error{Code::kDenied, options_.address.host + " returned HTTP 401 for the username and password",
               Refused::kLogin};
   options_.pauses.record(login_key_of(used.credentials), &error);
@@ -176,9 +217,7 @@ std::shared_ptr<RegistryClient::Login> RegistryClient::login_for(const http::Cli
                                                                  const http::ClientRequest& request,
                                                                  const std::string& repository,
                                                                  const std::string& use) {
-  const auto challenges = parse_challenges(refusal.headers.get("WWW-Authenticate").value_or(""));
-  const auto bearer = std::ranges::find(challenges, "bearer", &Challenge::scheme);
-  const Challenge challenge = bearer == challenges.end() ? Challenge() : *bearer;
+  const Challenge challenge = bearer_challenge(refusal).value_or(Challenge());
   const bool is_redirected = use.empty();
   // The other server may have its own name for the repository.
   const bool is_named = !repository.empty() && (!is_redirected || challenge.value("scope").empty());
@@ -239,7 +278,7 @@ net::Task<Lasting<RegistryClient::Authorization>> RegistryClient::log_in(Challen
   if (!credentials.empty() && !is_same_site(host, realm->host) && !options_.realms.has(realm->host, realm->host))
     co_return fail(Code::kDenied,
                    "refusing to send the password for {} to token server {}, which is in a different domain; add it to "
-                   "`security.realms` to permit this",
+                   "`realms` in the registry's entry to permit this",
                    host, realm->host);
   auto token = co_await fetch_token(*realm, challenge.value("service"), scopes, credentials);
   if (!token && token.error().code == Code::kDenied) {

@@ -20,6 +20,11 @@ namespace kraken::backend {
 
 /// All manifest types in one Accept line: some registries read only the first.
 http::Headers accepting_manifests();
+/// Whether a GET may succeed after HEAD has got this status. A proxy repository says 404 for what it has not fetched
+/// yet, and filters or permissions may allow only GET.
+bool refuses_head(int status);
+/// Turns a HEAD into the GET that transfers least.
+void replace_head(http::ClientRequest& request);
 
 class RegistryClient {
  public:
@@ -37,13 +42,18 @@ class RegistryClient {
     bool pauses_logins = false;  // costs a second login after a 401, which tells whether the credentials are at fault
     bool is_mirror = false;      // private repositories are expected, and count as missing
     std::shared_ptr<LentSecrets> secrets = nullptr;  // set if pull secrets pass through
-    bool plaintext = false;  // credentials may go to the token server of an http:// registry without TLS
+    bool plaintext = false;     // credentials may go to the token server of an http:// registry without TLS
+    std::string api_path = {};  // precedes /v2/; empty, or like "/artifactory/api/docker/quay"
+    /// Replaces `timeout` for a layer, which a cache or a scanner may hold back whole. containerd waits as long.
+    Duration blob_timeout = std::chrono::minutes(5);
   };
   /// `client` and `files` outlive it.
   RegistryClient(http::Client& client, net::FilePool& files, Options options)
       : client_(client), options_(std::move(options)), credentials_(options_.credentials, files) {}
 
   const Options& options() const { return options_; }
+  /// A request for what follows /v2/.
+  http::ClientRequest request_for(http::Method method, std::string_view path) const;
   /// Returns any status. `repository` is without the prefix, and may be empty. The request's target is a path, or a
   /// URL that the registry named. A streamed body is sent once: after a 401, the next request has the new login.
   /// A 429 is kOverloaded, and pauses requests of its kind.
@@ -52,7 +62,8 @@ class RegistryClient {
   net::Task<http::ClientResponse> send_as(http::ClientRequest request, std::string authorization);
   /// As LentSecrets names it.
   std::string full_name(const std::string& repository) const {
-    return fmt::format("{}:{}/{}{}", options_.address.host, options_.address.port, options_.prefix, repository);
+    return fmt::format("{}:{}{}/{}{}", options_.address.host, options_.address.port, options_.api_path, options_.prefix,
+                       repository);
   }
   /// GET /v2/ without credentials. The body is discarded.
   net::Task<http::ClientResponse> greet();
@@ -74,6 +85,8 @@ class RegistryClient {
   /// One attempt, with its redirects. `request` ends as the last one that was sent.
   net::Task<http::ClientResponse> exchange(http::ClientRequest& request);
   net::Task<http::ClientResponse> exchange_once(http::ClientRequest& request);
+  /// kDenied if the storage behind a redirect refuses a blob, which says nothing about the registry's will.
+  net::Task<http::ClientResponse> follow_redirects(http::ClientRequest& request, http::ClientResponse response);
   /// After a 401 for a password. Fails, and pauses logins, if the password does not work without a repository either.
   net::Task<void> check_password(Authorization used);
 

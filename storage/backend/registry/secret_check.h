@@ -25,6 +25,8 @@ class SecretCheck {
   }
 
  private:
+  net::Task<Outcome> try_request(http::ClientRequest request, std::string repository, std::string secret);
+
   RegistryClient client_;
 };
 

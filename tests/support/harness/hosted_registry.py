@@ -8,6 +8,7 @@ import ssl
 import threading
 import time
 import uuid
+from collections.abc import Callable
 from dataclasses import dataclass
 from urllib.parse import parse_qsl
 
@@ -75,6 +76,7 @@ class HostedRegistry:
         self.release = threading.Event()
         self.sessions: dict[str, bytes] = {}
         self.lagging = ""
+        self.habit: Callable[[Request, Callable[[], Response]], Response] | None = None  # gets a way to the usual response
         self.servers = [self._serve(host, False, tls), self._serve(storage_host, True, tls)]
         self.url, self.storage_url = (f"http{'s' if tls else ''}://{one.server_address[0]}:{one.server_port}" for one in self.servers)
 
@@ -124,9 +126,12 @@ class HostedRegistry:
         return [{"mediaType": json.loads(body)["mediaType"], "digest": digest_of(body), "size": len(body)} for body in found]
 
     def _answer(self, request: Request, is_storage: bool) -> Response:
-        traits = self.traits
         assert "Proxy-Authorization" not in request.headers
         self.requests.append((request.method, request.path))
+        return self.habit(request, lambda: self._usual(request, is_storage)) if self.habit else self._usual(request, is_storage)
+
+    def _usual(self, request: Request, is_storage: bool) -> Response:
+        traits = self.traits
         time.sleep(traits.delay)
         if traits.retry_after:
             return 429, {"Retry-After": str(traits.retry_after)}, b""

@@ -154,6 +154,8 @@ class Upstream:
             )
         if fault == "error_page":
             return self.reply(exchange, 200, b"<html>the database is away</html>", {"Content-Type": "text/html"}, with_body)
+        if exchange.path == "/v2/":
+            return self.reply(exchange, 200, b"{}", {}, with_body)
         if self.referrers is not None and reference.startswith("list"):
             return self.reply(exchange, 200, json.dumps({"tags": sorted(self.tags)}).encode(), {}, with_body)
         if self.referrers is not None and "/referrers/" in exchange.path:

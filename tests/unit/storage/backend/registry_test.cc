@@ -90,6 +90,16 @@ class RegistryTest : public ::testing::Test {
     registry_server_ = serve(std::move(router));
     port_ = registry_server_->port();
   }
+  /// Gives every request about a repository to `handler`, and answers /v2/ with `greeting`.
+  void serve_with(const http::Handler& handler, int greeting = 200) {
+    http::Router router;
+    router.add(http::Method::kGet, "/v2/", [=](http::Exchange& exchange) { return exchange.reply(greeting, {}, ""); });
+    for (const http::Method method : {http::Method::kHead, http::Method::kGet})
+      router.add(method, "/v2/app/<kind>/<name>", handler);
+    if (registry_server_) registry_server_->stop(std::chrono::milliseconds(10));
+    registry_server_ = serve(std::move(router));
+    port_ = registry_server_->port();
+  }
   /// The number of names, or the error.
   std::string listed(const std::string& prefix) {
     auto upstream = registry();
@@ -166,8 +176,9 @@ TEST_F(RegistryTest, APageOfAProxyProvesNoDeletion) {
     const http::Headers page{{"Content-Type", "text/html"}};
     router.add(http::Method::kGet, "/v2/",
                [=](http::Exchange& exchange) { return exchange.reply(greeting, page, ""); });
-    router.add(http::Method::kHead, "/v2/<name...>/manifests/<reference>",
-               [=](http::Exchange& exchange) { return exchange.reply(404, page, ""); });
+    for (const http::Method method : {http::Method::kHead, http::Method::kGet})
+      router.add(method, "/v2/<name...>/manifests/<reference>",
+                 [=](http::Exchange& exchange) { return exchange.reply(404, page, ""); });
     if (registry_server_) registry_server_->stop(std::chrono::milliseconds(10));
     registry_server_ = serve(std::move(router));
     port_ = registry_server_->port();
@@ -176,6 +187,57 @@ TEST_F(RegistryTest, APageOfAProxyProvesNoDeletion) {
     EXPECT_EQ(error.code, Code::kNotFound);
     EXPECT_EQ(error.is_refusal(), greeting == 404);
   }
+}
+
+TEST_F(RegistryTest, OnlyWhatConcernsTheObjectIsARefusal) {
+  struct Row {
+    int status = 0, greeting = 0;
+    bool is_withheld = false;
+  };
+  for (const Row& row : {Row{403, 200, true}, Row{412, 200, true}, Row{451, 404, true}, Row{403, 403, false},
+                         Row{400, 400, false}, Row{401, 200, false}, Row{404, 200, false}, Row{500, 200, false}}) {
+    const std::string body = R"({"errors":[{"code":"DENIED","message":"too\nrisky"}]})";
+    serve_with([=](http::Exchange& exchange) { return exchange.reply(row.status, {}, body); }, row.greeting);
+    auto upstream = registry();
+    for (const std::string& key : {std::string("app/manifests/v1"), "app/blobs/" + Digest::of(kLayer).str()}) {
+      const Error error = blamed(run(upstream.read_small(key, 100)).error());
+      EXPECT_EQ(error.is_withheld(), row.is_withheld) << error.detail;
+      EXPECT_EQ(error.detail.ends_with(": too risky") && row.status != row.greeting, row.is_withheld) << error.detail;
+    }
+  }
+}
+
+TEST_F(RegistryTest, ARefusedHeadOfABlobCostsOneByte) {
+  serve_with([](http::Exchange& exchange) {
+    if (exchange.request().headers.first("Range") != "bytes=0-0") return exchange.reply(403, {}, "");
+    return exchange.reply(206, {{"Content-Range", "bytes 0-0/5000"}}, "x");
+  });
+  auto upstream = registry();
+  EXPECT_EQ(run(upstream.stat("app/blobs/" + Digest::of(kLayer).str())).value().bytes, 5000U);
+}
+
+TEST_F(RegistryTest, LackOfCredentialsIsAProblemOnlyWhileNothingIsServed) {
+  serve_with([](http::Exchange& exchange) {
+    return exchange.reply(exchange.param(1) == "private" ? 401 : 200, {{"WWW-Authenticate", "Basic"}}, "");
+  });
+  auto upstream = registry();
+  EXPECT_TRUE(run(upstream.check_login()));
+  EXPECT_FALSE(run(upstream.stat("app/manifests/private")));
+  EXPECT_THAT(run(upstream.check_login()).error().detail, HasSubstr("lack of credentials"));
+  EXPECT_TRUE(run(upstream.stat("app/manifests/public")));
+  EXPECT_FALSE(run(upstream.stat("app/manifests/private")));
+  EXPECT_TRUE(run(upstream.check_login()));
+}
+
+TEST_F(RegistryTest, ARateLimitIsAProblemUntilSomethingIsServed) {
+  serve_with([](http::Exchange& exchange) {
+    return exchange.reply(exchange.param(0) == "manifests" ? 429 : 200, {{"Retry-After", "600"}}, "");
+  });
+  auto upstream = registry();
+  EXPECT_FALSE(run(upstream.stat("app/manifests/v1")));
+  EXPECT_EQ(run(upstream.check_login()).error().code, Code::kOverloaded);
+  EXPECT_TRUE(run(upstream.stat("app/blobs/" + Digest::of(kLayer).str())));
+  EXPECT_TRUE(run(upstream.check_login()));
 }
 
 TEST_F(RegistryTest, TagsComeInAnyNumberOfPages) {
