@@ -3,10 +3,12 @@
 #include <algorithm>
 
 #include "consensus/group/identity.h"
+#include "src/api/uber.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
 #include "src/core/repository_pattern.h"
 #include "src/node/blob_disk_watch.h"
+#include "src/node/blobs/backends/backend_cache.h"
 #include "src/node/blobs/reading/reader.h"
 #include "src/node/upkeep/protection.h"
 #include "src/registry/oci/answers.h"
@@ -76,8 +78,9 @@ Result<> Storage::open_catalog() {
     const auto fetch_blob = [this](const Repository& repository, Digest digest) {
       return blobs->cache.restore(repository.str(), digest);
     };
-    backend_access.emplace(catalog::BackendAccess{
-        *backends, fetch_blob, runtime_.workers, runtime_.jobs_loop->executor(), config_.build_index.upstream_tag_ttl});
+    backend_access.emplace(catalog::BackendAccess{*backends, fetch_blob, runtime_.workers,
+                                                  runtime_.jobs_loop->executor(), config_.build_index.upstream_tag_ttl,
+                                                  std::bind_front(&Storage::ask_other_nodes, this)});
   }
   KR_TRY(catalog::Policy rules, policy());
   catalog =
@@ -130,10 +133,30 @@ std::vector<std::string> Storage::nodes_before(const Digest& key) const {
   return nodes;
 }
 
-catalog::ManifestReader Storage::manifest_reader() {
-  return [this](const Repository& repository, Digest digest) {
-    return content->read(content::Permit::for_repair(repository), digest, kManifestBytesMax);
-  };
+catalog::ManifestReader Storage::manifest_reader() { return std::bind_front(&Storage::read_manifest, this); }
+
+net::Task<std::string> Storage::read_manifest(Repository repository, Digest digest) {
+  KR_CO_CHECK(co_await blobs->cache.fetch_manifest(repository, digest));
+  co_return co_await content->read(content::Permit::for_repair(repository), digest, kManifestBytesMax);
+}
+
+/// A node that is asked in this way asks nobody else.
+net::Task<Digest> Storage::ask_other_nodes(QualifiedTag name, Error own) {
+  constexpr int kAskedMax = 2;
+  int asked = 0;
+  for (const peers::Member& member : metadata_.nodes.members()) {
+    if (member.label == runtime_.label || !metadata_.liveness->serves(member.label) || asked == kAskedMax) continue;
+    auto request = api::kBuildIndex.get_tag({.tag = {name}, .upstream = {true}});
+    const auto reply = co_await metadata_.nodes.call(member.label, std::move(request));
+    if (reply) co_return reply->body.digest;
+    if (reply.error().is_withheld() || reply.error().code == Code::kCancelled) co_return std::unexpected(reply.error());
+    if (reply.error().blame == Blame::kNode) continue;
+    ++asked;
+    // The agent need not try these nodes again.
+    own = own.as(Code::kUnavailable);
+    own.blame = Blame::kBackend;
+  }
+  co_return std::unexpected(std::move(own));
 }
 
 /// The owner file names the cluster and its number of quorum recoveries at the last full check. It keeps new or

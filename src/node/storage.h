@@ -44,6 +44,8 @@ class Storage {
   std::unique_ptr<remotes::Replication> replication;
 
  private:
+  net::Task<std::string> read_manifest(Repository repository, Digest digest);
+  net::Task<Digest> ask_other_nodes(QualifiedTag name, Error own);
   Result<> open_catalog();
   Result<catalog::Policy> policy();
   std::vector<std::string> nodes_before(const Digest& key) const;

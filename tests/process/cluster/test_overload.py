@@ -56,7 +56,7 @@ def test_a_refusal_pauses_its_kind_of_request_on_all_nodes_and_nothing_else(clus
 
     for status in (401, 403, 503):
         upstream.refusals = {f"/r{status}/": status}
-        assert agent.pull_manifest(f"upstream/r{status}", "v1").status == 503
+        assert agent.pull_manifest(f"upstream/r{status}", "v1").status == (403 if status == 403 else 503)
         assert 0 < sent(f"/r{status}/") <= 3
         pull_cold(cluster, [agent], f"beside-{status}", 1000)
 

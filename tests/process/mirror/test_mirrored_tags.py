@@ -80,7 +80,7 @@ def test_only_a_deletion_ends_a_cached_tag_and_nothing_is_pushed_under_its_name(
         site.command("cache", "pin", "hub/app:pinned")
         for tag in ("pulled", "idle", "pinned", "denied"):
             del upstream.tags[tag]
-        upstream.refusals["/denied/"] = 403
+        upstream.refusals["/denied/"] = 401
         assert pulled(agent, "hub/app", "pulled") == (404, False)
         assert pulled(agent, "hub/app", digests["pulled"]) == pulled(agent, "kept/app", "pulled") == (digests["pulled"], False)
         assert pulled(agent, "hub/app", "pinned") == (digests["pinned"], False)

@@ -10,6 +10,7 @@
 #include "src/node/metadata/lost.h"
 #include "src/node/metadata/worth.h"
 #include "storage/backend/backends.h"
+#include "storage/backend/registry/registry.h"
 
 namespace kraken::blobs {
 namespace {
@@ -21,8 +22,9 @@ constexpr Duration kKeepUnrestorable = std::chrono::minutes(10);
 constexpr std::size_t kLossesMax = 100;
 constexpr std::size_t kLocationsMax = 16;
 
-/// To whoever pulls, a fetch that fails is no more than a blob that cannot be had now.
+/// To whoever pulls, a fetch that fails is no more than a blob that cannot be had now, unless it is withheld.
 std::unexpected<Error> failed(const backend::Place& place, Error error) {
+  if (error.is_withheld()) return std::unexpected(std::move(error));
   if (error.code == Code::kDigestMismatch || error.code == Code::kTooLarge) error.blame = Blame::kBackend;
   const bool is_own = error.blame == Blame::kNode;
   if (error.code != Code::kDiskFull && error.code != Code::kOverloaded)
@@ -128,6 +130,18 @@ net::Task<void> BackendCache::refresh_here(std::string name, Digest digest, Dura
   KR_CO_CHECK(refresh_failed(refresh));
   co_return co_await runs_.join(scope(), refresh, refresh_work(std::move(name), digest),
                                 std::min(patience, options_.fetch_wait));
+}
+
+net::Task<void> BackendCache::fetch_manifest(Repository repository, Digest digest) {
+  const backend::Place* const place = place_of(repository.str());
+  backend::Registry* const registry = place == nullptr ? nullptr : place->backend->registry();
+  if (registry == nullptr) co_return Result<>();
+  const auto stored = co_await metadata_.blobs.get(digest, false, metadata::Read::kLocal);
+  if (!stored || stored->readable()) co_return Result<>();
+  registry->expect_manifest(place->layout.blob(repository.str(), digest));
+  const auto got = co_await refresh_here(repository.str(), digest, options_.fetch_wait);
+  if (got || got.error().code == Code::kNotFound || got.error().blame == Blame::kBackend) co_return got;
+  co_return Result<>();
 }
 
 Runs::Work BackendCache::refresh_work(std::string name, Digest digest) {

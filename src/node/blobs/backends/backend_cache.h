@@ -37,9 +37,12 @@ class BackendCache : public Component {
   net::Task<void> write_back_here(Digest digest, std::string place);
   /// A blob that the cluster lacks, from the backend of this namespace; one node gets it for all who ask. kNotFound: it
   /// is not there either. kPending: not within `patience` (or `fetch_wait`), and it goes on. What the backend fails
-  /// with is kDeadlineExceeded, with its reason.
+  /// with is kDeadlineExceeded, with its reason, unless it `is_withheld`.
   net::Task<void> refresh(std::string name, Digest digest, Duration patience);
   net::Task<void> refresh_here(std::string name, Digest digest, Duration patience);
+  /// Fetches a manifest that the cluster lacks from its upstream registry. It does so on this node, which may have got
+  /// the bytes with the tag. Fails only if no other node would succeed, so a read should follow.
+  net::Task<void> fetch_manifest(Repository repository, Digest digest);
   /// `refresh`, repeated for as long as `patience`.
   net::Task<void> await_refresh(std::string name, Digest digest, Duration patience);
   /// `refresh`, waiting until the blob is on the nodes.

@@ -66,13 +66,14 @@ net::Task<void> BackendCache::open(Fetch& fetch) {
   const backend::Place& place = *fetch.from.place;
   KR_CO_TRY(const bool is_purged, co_await is_being_purged(place, metadata_, fetch.digest));
   if (is_purged) co_return fail(Code::kNotFound, "blob {} not found", fetch.digest.str());
+  KR_CO_CHECK(co_await note_manifest(place, metadata_, fetch.from.name, fetch.digest));
   const StallWatch watch(scope(), place, fetch.run);
   // An upstream is asked in the repository's name, so there its response is the proof.
   if (const auto repository = Repository::parse(fetch.from.name);
       repository && place.is_written && metadata_.members_only())
     KR_CO_CHECK(co_await prove(place, metadata_, *repository, fetch.digest));
   if (copies_.has(fetch.digest) || hashes_.find(fetch.digest)) {
-    const auto object = co_await place.backend->stat(fetch.key);  // a registry's manifests are not found this way
+    const auto object = co_await place.backend->stat(fetch.key);
     if (object && object->bytes > 0) {
       KR_CO_TRY(fetch.session, co_await copies_.take_over(fetch.digest));
       fetch.is_continued = fetch.session != nullptr;

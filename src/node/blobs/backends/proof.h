@@ -11,6 +11,10 @@ namespace kraken::blobs {
 net::Task<std::uint64_t> prove(const backend::Place& place, metadata::Client& metadata, Repository repository,
                                Digest digest);
 
+/// Tells an upstream registry if the catalog knows the blob as a manifest of the repository, or as part of an index.
+net::Task<> note_manifest(const backend::Place& place, metadata::Client& metadata, std::string repository,
+                          Digest digest);
+
 /// Whether the repository has the blob, or a manifest that references it.
 net::Task<bool> is_used_by(metadata::Client& metadata, Repository repository, Digest digest);
 

@@ -7,6 +7,7 @@
 #include "src/net/parallel.h"
 #include "src/node/blobs/backends/proof.h"
 #include "src/node/blobs/backends/stall_watch.h"
+#include "src/node/blobs/backends/turns.h"
 #include "src/node/blobs/upkeep/evictable.h"
 #include "src/node/catalog/backends/backend_versions.h"
 #include "src/node/catalog/manifest_push.h"
@@ -14,6 +15,7 @@
 #include "src/node/metadata/image.h"
 #include "src/node/metadata/settings.h"
 #include "storage/backend/huggingface/huggingface.h"
+#include "storage/backend/registry/registry.h"
 
 namespace kraken::catalog {
 namespace {
@@ -35,7 +37,8 @@ constexpr std::size_t kScanPage = 1000;
 constexpr std::size_t kImportsAtOnce = 8;
 
 std::unexpected<Error> as_outage(Error error) {
-  if (error.code != Code::kNotFound && error.code != Code::kCancelled) error.code = Code::kUnavailable;
+  if (error.code != Code::kNotFound && error.code != Code::kCancelled && !error.is_withheld())
+    error.code = Code::kUnavailable;
   return std::unexpected(std::move(error));
 }
 
@@ -198,7 +201,7 @@ net::Task<TagFound> BackendImporter::follow_upstream(const backend::Place& place
                                                      Intent intent) {
   if (known.row && catalog_.protection(name.repository, name.tag).from_overwrite) co_return known;
   const WallTime asked = system_clock().wall();
-  const auto answer = co_await ask_upstream(place, name, known);
+  const auto answer = co_await ask_any_node(place, name, known);
   if (!answer && answer.error().code == Code::kCancelled) co_return std::unexpected(answer.error());
   const bool is_hub = place.backend->hub() != nullptr;
   if (!answer && is_hub && backends_.hub_catalog().is_importing(name))
@@ -221,6 +224,19 @@ net::Task<UpstreamTags::Answer> BackendImporter::ask_upstream(const backend::Pla
   return upstream_tags_.ask(name.str(), known.row.has_value(), std::move(request));
 }
 
+net::Task<UpstreamTags::Answer> BackendImporter::ask_any_node(const backend::Place& place, QualifiedTag name,
+                                                              TagFound known) {
+  const MonotonicTime began = system_clock().monotonic();
+  const auto own = co_await ask_upstream(place, name, known);
+  if (own || known.row || own.error().blame != Blame::kAccess) co_return own;
+  const bool has_waited = system_clock().monotonic() - began >= blobs::Turns::kSilenceMax;
+  if (has_waited || !ask_other_nodes_ || place.backend->hub() != nullptr) co_return own;
+  const auto digest = co_await net::with_deadline(kLookupTimeout, ask_other_nodes_(name, own.error()));
+  if (digest) co_return UpstreamTags::Answer{*digest};
+  if (digest.error().blame == Blame::kNode && digest.error().code != Code::kCancelled) co_return own;
+  co_return std::unexpected(digest.error());
+}
+
 net::Task<UpstreamTags::Answer> BackendImporter::ask_upstream_now(const backend::Place& place, QualifiedTag name,
                                                                   TagFound known, std::shared_ptr<blobs::Run> run) {
   // Only pulls without a cached value wait long enough to gain from the watch's pings.
@@ -232,7 +248,7 @@ net::Task<UpstreamTags::Answer> BackendImporter::ask_upstream_now(const backend:
       co_await net::with_deadline(kUpstreamLookupMax, place.read_link(place.layout.tag(name.repository, name.tag)));
   const Result<Digest> answer = link ? Result<Digest>(link->digest) : Result<Digest>(std::unexpected(link.error()));
   if (system_clock().monotonic() - began >= UpstreamTags::kLateAfter &&
-      (answer || answer.error().code == Code::kNotFound))
+      (answer || answer.error().code == Code::kNotFound || answer.error().is_withheld()))
     scope_.spawn("blobs.late_tag", take_late_answer(place, name, known, answer));
   if (!link) co_return std::unexpected(link.error());
   co_return UpstreamTags::Answer{link->digest, link->is_confirmed};
@@ -247,6 +263,7 @@ net::Task<> BackendImporter::take_late_answer(const backend::Place& place, Quali
 net::Task<TagFound> BackendImporter::take_answer(const backend::Place& place, QualifiedTag name, TagFound known,
                                                  Result<Digest> answer, Intent intent) {
   if (answer) co_return co_await move_cached(place, name, known, *answer, intent);
+  if (answer.error().is_withheld()) co_return co_await take_refusal(place, name, std::move(known), answer.error());
   const bool is_absent = answer.error().code == Code::kNotFound;
   const bool is_deleted = is_absent && !answer.error().is_refusal();
   if (is_deleted && known.row) {
@@ -270,6 +287,17 @@ net::Task<TagFound> BackendImporter::take_answer(const backend::Place& place, Qu
   co_return known;
 }
 
+net::Task<TagFound> BackendImporter::take_refusal(const backend::Place& place, QualifiedTag name, TagFound known,
+                                                  Error refusal) {
+  if (!known.row) co_return std::unexpected(std::move(refusal));
+  KR_CO_TRY(const bool has_pin, co_await is_pinned(metadata_, name));
+  if (has_pin || !known.row->provenance.is_cached()) co_return known;
+  // Without its row, the tag does not come back during an outage or in a stale read.
+  if (!place.keeps_deleted_tags && !catalog_.protection(name.repository, name.tag).from_delete)
+    std::ignore = co_await await_commit(name, known, std::nullopt, Intent::kRead);
+  co_return std::unexpected(std::move(refusal));
+}
+
 net::Task<bool> BackendImporter::outlives_upstream(const backend::Place& place, QualifiedTag name) {
   if (place.keeps_deleted_tags || catalog_.protection(name.repository, name.tag).from_delete) co_return true;
   co_return co_await is_pinned(metadata_, std::move(name));
@@ -288,6 +316,7 @@ net::Task<TagFound> BackendImporter::move_cached(const backend::Place& place, Qu
     KR_CO_TRY(const auto manifest, co_await metadata_.manifests.get(name.repository, *digest));
     co_return manifest.tombstone ? TagFound() : uncommitted(place, digest);
   }
+  if (committed.error().is_withheld()) co_return co_await take_refusal(place, name, known, committed.error());
   const Code code = committed.error().code;
   // The upstream does not give the new manifest, as Docker Hub does above its limit.
   if (known.row && code != Code::kPending && metadata_.blocks().check(*digest)) {
@@ -300,7 +329,11 @@ net::Task<TagFound> BackendImporter::move_cached(const backend::Place& place, Qu
 
 net::Task<> BackendImporter::await_commit(QualifiedTag name, TagFound known, std::optional<Digest> digest,
                                           Intent intent) {
-  const Duration patience = known.row ? kLookupTimeout : intent == Intent::kRead ? kReadPatience : kImportTimeout;
+  // An agent that came before the row would make a node ask a registry for the manifest as for a layer.
+  const backend::Place* const place = backends_.for_tag(name.repository, name.tag);
+  const bool is_registry = place != nullptr && place->backend->registry() != nullptr;
+  const Duration first_read = is_registry ? kLookupTimeout : kReadPatience;
+  const Duration patience = known.row ? kLookupTimeout : intent == Intent::kRead ? first_read : kImportTimeout;
   const std::string key = digest ? name.str() + "@" + digest->str() : name.str();
   Work work = [this, name, digest, expect = still(known)] { return commit_tag(name, digest, expect); };
   const auto committed = co_await share(key, std::move(work), patience, kImportTimeout);
@@ -350,8 +383,10 @@ net::Task<> BackendImporter::check_manifest(const backend::Place& place, Reposit
   if (!place.is_written) {
     // If the cluster lacks the bytes, fetching them is the check.
     KR_CO_TRY(const auto stored, co_await metadata_.blobs.get(digest));
-    if (!is_listed && !is_used && stored.readable())
-      KR_CO_CHECK(co_await blobs::prove(place, metadata_, repository, digest));
+    if (is_listed || is_used || !stored.readable()) co_return Result<>();
+    if (backend::Registry* const registry = place.backend->registry())
+      registry->expect_manifest(place.layout.blob(repository.str(), digest));
+    KR_CO_CHECK(co_await blobs::prove(place, metadata_, repository, digest));
     co_return Result<>();
   }
   if (is_listed) {

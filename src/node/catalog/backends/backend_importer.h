@@ -3,8 +3,8 @@
 //
 // An imported tag follows its backend, and is still served during an outage. Each node checks a writable backend at
 // most once a minute, and an upstream at each read (upstream_tags.h) unless `upstream_ttl` is set.
-// A backend's failure is kUnavailable. An import of a whole list is kPending after three seconds, and continues.
-// Threads: any loop. Lifetime: the Workers stop before the references go.
+// A backend's failure is kUnavailable, unless it `is_withheld`. An import of a whole list is kPending after three
+// seconds, and continues. Threads: any loop. Lifetime: the Workers stop before the references go.
 
 #include "src/base/ttl_cache.h"
 #include "src/net/workers.h"
@@ -29,6 +29,7 @@ class BackendImporter {
         catalog_(catalog),
         lists_(lists),
         fetch_blob_(access.fetch_blob),
+        ask_other_nodes_(access.ask_other_nodes),
         upstream_ttl_(access.upstream_ttl),
         scope_(access.workers, access.executor, net::StopStage::kLast) {}
 
@@ -91,6 +92,8 @@ class BackendImporter {
   // Tags of an upstream.
   net::Task<TagFound> follow_upstream(const backend::Place& place, QualifiedTag name, TagFound known, Intent intent);
   net::Task<UpstreamTags::Answer> ask_upstream(const backend::Place& place, QualifiedTag name, TagFound known);
+  /// The same. If this node has neither a cached value nor access to the upstream, other nodes ask for it.
+  net::Task<UpstreamTags::Answer> ask_any_node(const backend::Place& place, QualifiedTag name, TagFound known);
   /// Also takes a late answer, for which nobody may be waiting.
   net::Task<UpstreamTags::Answer> ask_upstream_now(const backend::Place& place, QualifiedTag name, TagFound known,
                                                    std::shared_ptr<blobs::Run> run);
@@ -98,6 +101,8 @@ class BackendImporter {
   /// Brings the catalog in line with the upstream's answer, and returns what to serve.
   net::Task<TagFound> take_answer(const backend::Place& place, QualifiedTag name, TagFound known, Result<Digest> answer,
                                   Intent intent);
+  /// Fails with `refusal`, unless the tag is pinned or was never the upstream's.
+  net::Task<TagFound> take_refusal(const backend::Place& place, QualifiedTag name, TagFound known, Error refusal);
   /// Whether a cached tag stays although its upstream has deleted it.
   net::Task<bool> outlives_upstream(const backend::Place& place, QualifiedTag name);
   net::Task<TagFound> move_cached(const backend::Place& place, QualifiedTag name, TagFound known,
@@ -118,6 +123,7 @@ class BackendImporter {
   metadata::Client& metadata_ = catalog_.metadata();
   UpstreamLists& lists_;
   const std::function<net::Task<>(Repository, Digest)> fetch_blob_;
+  const std::function<net::Task<Digest>(QualifiedTag, Error)> ask_other_nodes_;
   const Duration upstream_ttl_;
   TtlCache<std::optional<Digest>> resolved_{CacheKind::kResolvedTags};  // by repository:tag
   TtlCache<Lookup> lookups_{CacheKind::kLateLookups};                   // the same, and the catalog's value

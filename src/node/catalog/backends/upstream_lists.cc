@@ -93,6 +93,7 @@ net::Task<UpstreamList> UpstreamLists::get(const backend::Place& place, std::str
     if (!refreshed && refreshed.error().code == Code::kCancelled) co_return std::unexpected(refreshed.error());
     kept = find(key);
   }
+  if (!kept && !refreshed && refreshed.error().is_withheld()) co_return std::unexpected(refreshed.error());
   if (!kept)
     co_return fail(Code::kUnavailable, "{} has not given a complete list: {}", place.title(),
                    refreshed ? "try again" : refreshed.error().detail);
