@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "src/net/deadline.h"
+#include "src/net/each.h"
 #include "src/net/event.h"
 #include "src/net/loop.h"
 
@@ -28,6 +29,33 @@ Task<void> sleep_then_count(Duration duration, std::atomic<int>& ended, std::ato
 Task<int> give(int value, Duration after) {
   KR_CO_CHECK(co_await sleep_for(after));
   co_return value;
+}
+
+Task<void> fail_at_five(std::size_t index, std::size_t& begun) {
+  ++begun;
+  KR_CO_CHECK(co_await yield());
+  if (index == 5) co_return fail(Code::kDenied, "five");
+  co_return Result<>();
+}
+
+TEST(ForEachIndex, NoStepBeginsAfterAnError) {
+  Loop loop;
+  std::size_t begun = 0;
+  const auto step = [&begun](std::size_t index) { return fail_at_five(index, begun); };
+  EXPECT_TRUE(block_on(loop.executor(), for_each_index(5, 2, step)));
+  EXPECT_EQ(5U, std::exchange(begun, 0));
+  EXPECT_EQ(Code::kDenied, block_on(loop.executor(), for_each_index(100, 1, step)).error().code);
+  EXPECT_EQ(6U, begun);
+}
+
+TEST(ForEachIndex, CancellingTheCallerCancelsTheRunningSteps) {
+  Loop loop;
+  std::atomic<int> ended{0};
+  std::atomic<int> cancelled{0};
+  const auto step = [&](std::size_t /*index*/) { return sleep_then_count(hours(1), ended, cancelled); };
+  EXPECT_FALSE(block_on(loop.executor(), with_deadline(milliseconds(10), for_each_index(100, 3, step))));
+  EXPECT_EQ(3, ended);
+  EXPECT_EQ(3, cancelled);
 }
 
 TEST(Scope, StoppingCancelsAndJoinsEverything) {
