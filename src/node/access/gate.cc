@@ -297,6 +297,8 @@ void Gate::restrict_to(Operation& operation, std::shared_ptr<const Rules> rules,
     return;
   }
   operation.has_push_token = caller.is_limited() && !own.empty() && caller.token->covers(Verb::kPush, own);
+  operation.could_push = operation.route.action == http::Action::kReadManifest &&
+                         rules->allow(caller.subject, Verb::kPush, own) && !needs_pull_secret(own);
   // skopeo reads a manifest to learn the digest that it will delete.
   operation.prepares_delete = caller.is_limited() && operation.route.action == http::Action::kReadManifest &&
                               caller.token->covers(Verb::kDelete, own) &&

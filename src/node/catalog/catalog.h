@@ -91,9 +91,7 @@ class Catalog {
   net::Task<bool> is_absent_locally(Repository repository, content::Reference reference);
 
   // Linearizable reads of what the cluster itself has. They ask no backend.
-  net::Task<metadata::TagsPage> stored_tags(Repository repository, std::string after, std::uint32_t limit) const {
-    return metadata_.tags.list(std::move(repository), std::move(after), limit);
-  }
+  net::Task<metadata::TagsPage> stored_tags(Repository repository, std::string after, std::uint32_t limit) const;
   net::Task<metadata::RepositoriesPage> stored_repositories(std::string after, std::uint32_t limit) const {
     return metadata_.tags.list_repositories(std::move(after), limit);
   }

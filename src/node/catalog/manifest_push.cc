@@ -86,14 +86,14 @@ std::unexpected<Error> begin_again(const Error& error, const std::string& what) 
 void list_refs(std::vector<state::AddRef>& refs, const ManifestPush& push, PushId id) {
   const state::RefName name{push.repository, push.manifest, id};
   for (const Digest& digest : push.references)
-    if (digest != push.manifest) refs.push_back({digest, name});
-  refs.push_back({push.manifest, name});
+    if (digest != push.manifest) refs.push_back({digest, name, !push.has_its_blobs});
+  refs.push_back({push.manifest, name, true});
 }
 
 // False: the repository cannot rely on the blob.
 net::Task<bool> try_add_ref(Catalog& catalog, state::AddRef command, Sizes& sizes) {
   const bool is_import = command.ref.push.is_import();
-  command.members_only = catalog.metadata().members_only() && !is_import;
+  command.members_only = command.members_only && catalog.metadata().members_only() && !is_import;
   const auto outcome = co_await catalog.metadata().propose(command);
   if (!outcome) co_return begin_again(outcome.error(), "reference to " + command.digest.str());
   if (outcome->refusal == Refusal::kNoRecord || outcome->refusal == Refusal::kWrongState) co_return false;

@@ -47,6 +47,7 @@ struct ManifestPush {
   std::string from = {};                               // the id of the cluster that replicates it; empty for a client
   bool keep = false;                                   // the client may add tags, but not move them
   bool skips_write_through = false;
+  bool has_its_blobs = false;  // an upstream has granted them, so the repository need not have them yet
   std::optional<Provenance> provenance = std::nullopt;  // none: a client pushes it now
   RequestInfo request = {};
 };

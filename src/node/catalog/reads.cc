@@ -1,8 +1,13 @@
 // The catalog's reads of tags, manifests and lists of names.
 
+#include <algorithm>
+#include <span>
+
 #include "src/net/deadline.h"
+#include "src/net/each.h"
 #include "src/node/catalog/backends/backend_importer.h"
 #include "src/node/catalog/backends/backend_names.h"
+#include "src/node/catalog/ownership.h"
 #include "src/node/metadata/available.h"
 
 namespace kraken::catalog {
@@ -24,6 +29,41 @@ TagTraits traits_of(const Catalog& catalog, const QualifiedTag& name, const TagR
   return {.is_immutable = row.revision != 0 && protection.from_overwrite && protection.from_delete,
           .is_mirrored = is_cached,
           .hides_upstream = !is_cached && catalog.importer() != nullptr && catalog.importer()->is_mirrored(name)};
+}
+
+/// An image that cannot be checked in time stays, and a pull of it then says what is wrong.
+net::Task<bool> seems_stranded(const Catalog& catalog, Repository repository, Digest root) {
+  const auto stranded = co_await net::with_deadline(kRecheckTimeout, is_stranded(catalog, std::move(repository), root));
+  if (!stranded && stranded.error().code == Code::kCancelled) co_return stranded;
+  co_return stranded.value_or(false);
+}
+
+net::Task<> hide_if_stranded(const Catalog& catalog, Repository repository, TagRow& row) {
+  if (!row.provenance.is_cached()) co_return Result<>();
+  KR_CO_TRY(row.tombstone, co_await seems_stranded(catalog, std::move(repository), row.digest));
+  co_return Result<>();
+}
+
+/// Leaves the tags of stranded images out of a page, and fills it up again.
+net::Task<metadata::TagsPage> without_stranded(const Catalog& catalog, Repository repository, metadata::TagsPage page,
+                                               std::uint32_t limit) {
+  constexpr std::size_t kChecksAtOnce = 16;
+  metadata::TagRows& rows = catalog.metadata().tags;
+  const auto is_cached = [](const state::NamedTag& one) { return one.row.provenance.is_cached(); };
+  for (std::size_t checked = 0; checked < page.tags.size();) {
+    const auto fresh = std::span(page.tags).subspan(checked);
+    if (std::ranges::none_of(fresh, is_cached) || catalog.has_upstream(repository)) break;
+    const std::string last = fresh.back().tag.str();
+    const auto check = [&](std::size_t i) { return hide_if_stranded(catalog, repository, fresh[i].row); };
+    KR_CO_CHECK(co_await net::for_each_index(fresh.size(), kChecksAtOnce, check));
+    std::erase_if(page.tags, [](const state::NamedTag& one) { return one.row.tombstone; });
+    checked = page.tags.size();
+    if (!page.more || checked >= limit) break;
+    KR_CO_TRY(const auto next, co_await rows.list(repository, last, limit - static_cast<std::uint32_t>(checked)));
+    page.tags.insert(page.tags.end(), next.tags.begin(), next.tags.end());
+    page.more = next.more;
+  }
+  co_return page;
 }
 
 /// Returns the upstream's value as a row that is never committed.
@@ -50,6 +90,10 @@ net::Task<ManifestContent> content_of(Catalog& catalog, metadata::ManifestRows& 
     if (!found.row || found.row->opaque())
       co_return fail(Code::kNotFound, "{} has no manifest {}", repository.str(), digest.str());
   }
+  if (!is_tagged && found.row->provenance.is_cached() && !catalog.has_upstream(repository)) {
+    KR_CO_TRY(const bool is_absent, co_await seems_stranded(catalog, repository, digest));
+    if (is_absent) co_return fail(Code::kNotFound, "{} has no manifest {}", repository.str(), digest.str());
+  }
   auto body = co_await catalog.read_body(std::move(repository), digest);
   // The row says that the manifest exists, so missing bytes are an outage and never a 404.
   if (!body && body.error().code == Code::kNotFound) body.error().code = Code::kUnavailable;
@@ -72,7 +116,12 @@ net::Task<TagFound> Catalog::resolve(Available& available, const QualifiedTag& n
   if (consistency == Consistency::kUpstream) co_return co_await find_upstream_tag(importer(), name);
   KR_CO_TRY(TagFound found, co_await reader(available, consistency).tags.get(name.repository, name.tag));
   found.stale = available.stale();
-  if (found.stale || !importer_) co_return found;  // an import needs a quorum
+  if (found.stale) co_return found;  // an import needs a quorum
+  if (found.row && found.row->provenance.is_cached() && !has_upstream(name.repository)) {
+    KR_CO_TRY(const bool is_absent, co_await seems_stranded(*this, name.repository, found.row->digest));
+    if (is_absent) co_return TagFound();
+  }
+  if (!importer_) co_return found;
   KR_CO_TRY(found, co_await follow_backend(*this, name.repository, name.tag, std::move(found)));
   if (found.row && found.is_unconfirmed) found.stale = content::Staleness::of_backend({});
   co_return found;
@@ -129,7 +178,11 @@ net::Task<TagNames> Catalog::tags(Repository repository, std::string after, std:
                                   Consistency consistency) {
   Available available(metadata_);
   metadata::TagRows& rows = reader(available, for_lists(consistency)).tags;
-  KR_CO_TRY(const auto found, co_await rows.list(repository, after, static_cast<std::uint32_t>(count)));
+  const auto limit = static_cast<std::uint32_t>(count);
+  KR_CO_TRY(auto found, co_await rows.list(repository, after, limit));
+  if (!available.stale()) {
+    KR_CO_TRY(found, co_await without_stranded(*this, repository, std::move(found), limit));
+  }
   if (available.stale() && !found.repository_known)
     co_return co_await tags(std::move(repository), std::move(after), count, Consistency::kStrict);
   registry::Page page{.names = {}, .more = found.more, .stale = available.stale()};
@@ -138,6 +191,12 @@ net::Task<TagNames> Catalog::tags(Repository repository, std::string after, std:
     KR_CO_TRY(page, co_await names_->with_tags(std::move(page), std::move(repository), std::move(after), count));
   }
   co_return TagNames{std::move(page), found.repository_known};
+}
+
+net::Task<metadata::TagsPage> Catalog::stored_tags(Repository repository, std::string after,
+                                                   std::uint32_t limit) const {
+  KR_CO_TRY(auto page, co_await metadata_.tags.list(repository, std::move(after), limit));
+  co_return co_await without_stranded(*this, std::move(repository), std::move(page), limit);
 }
 
 net::Task<registry::Page> Catalog::repositories(std::string after, std::size_t count, Consistency consistency) {

@@ -96,6 +96,8 @@ net::Task<std::unique_ptr<backend::Download>> RegistryTarget::open(Repository re
 net::Task<std::optional<Digest>> RegistryTarget::look_up(Repository repository, std::string reference) {
   auto request = request_of(http::Method::kHead, server_.path(repository, "manifests/" + reference));
   request.headers = backend::accepting_manifests();
+  // What the remote only caches must not count as replicated.
+  if (is_kraken()) request.headers.set(std::string(kClusterHeader), content_.metadata().here().cluster);
   const auto found = co_await server_.ask_well(std::move(request), repository.str());
   if (!found && found.error().code == Code::kNotFound) co_return std::nullopt;
   if (!found) co_return std::unexpected(found.error());

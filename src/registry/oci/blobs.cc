@@ -102,7 +102,13 @@ net::Task<> Handlers::send_parts(http::Exchange& exchange, content::Source& sour
 
 net::Task<> Handlers::head_blob(http::Exchange& exchange, Repository repository, Digest digest) {
   KR_CO_TRY(auto permit, content::Permit::for_request(exchange.request(), repository));
-  const auto bytes = co_await interfaces_.store->stat(std::move(permit), digest);
+  const content::Store& store = *interfaces_.store;
+  auto bytes = co_await store.stat(permit, digest);
+  // A push must not depend on an upstream. What the nodes have, its manifest will own.
+  if (bytes && exchange.request().has_push_token && store.has_upstream(repository)) {
+    const auto stored = co_await store.open(std::move(permit), digest, {.from = content::ReadOptions::From::kStored});
+    if (!stored) bytes = std::unexpected(stored.error());
+  }
   if (!bytes) {
     auto answer = blob_refused(exchange, bytes.error());
     if (answer.status == 404 && bytes.error().retry_after_s > 0)

@@ -7,6 +7,7 @@
 #include "src/base/text.h"
 #include "src/core/manifest_json.h"
 #include "src/registry/oci/handlers.h"
+#include "src/registry/oci/pushers.h"
 
 namespace kraken::registry {
 
@@ -66,10 +67,15 @@ http::Answer conflict(const std::optional<TagValue>& winner) {
   return answer;
 }
 
-/// By its token, or because it names the one type that it has, as containerd and BuildKit do.
-bool prepares_push(const http::RequestHead& request) {
-  const std::string_view accepted = request.headers.first("Accept");
-  return request.has_push_token || (std::ranges::count(accepted, ',') == 1 && accepted.ends_with("*/*"));
+/// Precedes a response with cached content, which must not make a client skip its push of something that the cluster lacks.
+net::Task<> check_cached(ManifestWriter& writer, const http::RequestHead& request, Repository repository, const ManifestContent& content) {
+  const ReadPurpose purpose = purpose_of(request);
+  if (purpose == ReadPurpose::kPush) co_return fail(Code::kNotFound, "only an upstream has it");
+  if (purpose == ReadPurpose::kPull || !content.is_cached) co_return Result<>();
+  const auto kept = co_await writer.keep(std::move(repository), content.digest, http::info_of(request));
+  if (kept || kept.error().code == Code::kCancelled) co_return kept;
+  const Error error = kept.error().within("this client may be checking for a push, so the cluster must store the whole image as its own");
+  co_return std::unexpected(request.method == http::Method::kHead ? error.as(Code::kNotFound) : error);
 }
 
 }  // namespace
@@ -96,11 +102,15 @@ net::Task<> Handlers::get_manifest(http::Exchange& exchange, Repository reposito
   // A runtime that names another registry wants that one's image, whatever was pushed here.
   if (content && content->tag.hides_upstream && exchange.request().mirror == http::Operation::Mirror::kUpstream)
     content = co_await store.manifest(permit, reference, content::Consistency::kUpstream);
+  if (content && (content->is_cached || content->tag.is_mirrored) && interfaces_.manifests != nullptr) {
+    const auto checked = co_await check_cached(*interfaces_.manifests, exchange.request(), repository, *content);
+    if (!checked) content = std::unexpected(checked.error());
+  }
   if (!content) {
     if (content.error().code == Code::kNotFound)
       co_return co_await send(exchange, manifest_unknown(repository.str(), exchange.param(1)));
     // Clients send HEAD before a push, and give up on anything but 200 or 404. What has an upstream is mostly pulled.
-    if (is_head && (!store.has_upstream(repository) || prepares_push(exchange.request())) && (co_await store.is_absent_locally(permit, reference)).value_or(false)) {
+    if (is_head && (!store.has_upstream(repository) || purpose_of(exchange.request()) == ReadPurpose::kPush) && (co_await store.is_absent_locally(permit, reference)).value_or(false)) {
       auto answer = manifest_unknown(repository.str(), exchange.param(1));
       answer.headers.add("Warning", warning_of("the backend of this repository could not be checked"));
       co_return co_await send(exchange, std::move(answer));

@@ -152,6 +152,8 @@ class ManifestWriter {
   virtual ~ManifestWriter() = default;
   virtual net::Task<PutOutcome> put(ManifestPut put) = 0;
   virtual net::Task<RemoveOutcome> remove(Repository repository, Reference reference, Precondition precondition, RequestInfo request) = 0;
+  /// Makes a cached image the repository's own, unless nothing can be pushed under its name. kNotFound: a part is missing.
+  virtual net::Task<> keep(Repository /*repository*/, Digest /*manifest*/, RequestInfo /*request*/) { co_return Result<>(); }
 };
 
 /// Names in byte order. `more`: there are further ones after the last.

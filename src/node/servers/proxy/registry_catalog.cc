@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "src/node/catalog/lookup.h"
+#include "src/node/catalog/ownership.h"
 #include "src/node/catalog/replicated.h"
 #include "src/node/metadata/aliases.h"
 
@@ -38,6 +39,10 @@ net::Task<registry::PutOutcome> RegistryCatalog::put(registry::ManifestPut put) 
                     .request = std::move(put.request)});
   KR_CO_TRY(registry::PutOutcome outcome, co_await std::move(writing));
   co_return outcome;
+}
+
+net::Task<> RegistryCatalog::keep(Repository repository, Digest manifest, RequestInfo request) {
+  return catalog::keep_cached(catalog_, std::move(repository), manifest, std::move(request));
 }
 
 net::Task<registry::Page> RegistryCatalog::list(Repository repository, std::string after, std::size_t count) {

@@ -25,6 +25,7 @@ class RegistryCatalog final : public content::Manifests,
                                             registry::Precondition precondition, RequestInfo request) override {
     return catalog_.remove(std::move(repository), std::move(reference), std::move(precondition), std::move(request));
   }
+  net::Task<> keep(Repository repository, Digest manifest, RequestInfo request) override;
   net::Task<registry::Page> list(Repository repository, std::string after, std::size_t count) override;
   net::Task<registry::Page> catalog(std::string after, std::size_t count) override;
   net::Task<registry::ReferrersPage> list(Repository repository, DigestName subject,

@@ -1,0 +1,18 @@
+#pragma once
+// Copy tools read a manifest to learn whether they can skip its push. They must not take an upstream's image for one
+// that the cluster has (docs/guides/import.md). Threads: pure functions.
+
+#include "http/headers.h"
+
+namespace kraken::registry {
+
+enum class ReadPurpose : std::uint8_t {
+  kPull,
+  kPush,    // It sees only what the cluster owns.
+  kEither,  // The cluster takes a cached image as its own before it responds.
+};
+
+/// Tells why a client reads a manifest from a node.
+ReadPurpose purpose_of(const http::Operation& read);
+
+}  // namespace kraken::registry
