@@ -15,7 +15,7 @@ namespace kraken::tools {
 std::vector<HelpSection> help_sections() {
   std::vector<HelpSection> sections;
   KR_HELP_SECTION("Set up and run", serve, daemon, config, from_env, zone, schema, runtime, unpack)
-  KR_HELP_SECTION("Images, models and files", transfer, catalog, repository, preheat)
+  KR_HELP_SECTION("Images, models and files", transfer, catalog, repository, preheat, registry_import)
   KR_HELP_SECTION("Monitor and diagnose", status, health, top, events, doctor, explain_pull, explain_access, swarm,
                   canary, tune, inspect, debug, help)
   KR_HELP_SECTION("Storage and background work", gc, retention, cache, backend, replicate, job, task)

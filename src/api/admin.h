@@ -130,9 +130,16 @@ inline constexpr struct Upkeep {
 } kUpkeep;
 
 inline constexpr struct Cache {
+  struct Import {
+    std::string from{};  // stored names or patterns, separated by commas
+    std::string to{}, tags{};
+    bool dry_run = false;
+    void fields(this auto& s, auto each) { KR_REQUIRED(from) KR_SPARSE(to, tags, dry_run) }
+  };
   Typed<void, CacheStatus> status{admin(kGet, "/cache")};
   Typed<ByName, Dropped> drop{admin(kDelete, "/cache")};
   Typed<ByName, Pinned> pin{admin(kPut, "/cache/pins")}, unpin{admin(kDelete, "/cache/pins")};
+  Typed<Import, JobOutput> import_images{admin(kPost, "/import")};
 } kCache;
 
 inline constexpr struct Backup {

@@ -11,6 +11,7 @@
 #include "src/node/servers/admin/content/cache.h"
 #include "src/node/servers/admin/content/catalog.h"
 #include "src/node/servers/admin/content/collection.h"
+#include "src/node/servers/admin/content/import.h"
 #include "src/node/health/diagnosis.h"
 #include "src/node/peers/agents.h"
 #include "src/node/offline/inspect_requests.h"
@@ -142,6 +143,7 @@ void Servers::add_admin_routes(http::Router& router) {
   admin::add_collection_routes(router, {.metadata = metadata_.client.get(), .catalog = storage_.catalog.get(), .blobs = storage_.blobs.get(), .runner = jobs_.runner.get(), .settings = &metadata_.settings, .is_disabled = config_.gc.disabled});
   admin::add_catalog_routes(router, *storage_.catalog);
   admin::add_cache_routes(router, *storage_.catalog, *storage_.blobs, *jobs_.cache_expiry);
+  admin::add_import_route(router, *jobs_.runner, *storage_.catalog, external_.backends.get());
   admin::add_retention_routes(router, *jobs_.runner, *jobs_.retention);
   admin::add_rights_routes(router, {.metadata = metadata_.client.get(), .gate = runtime_.gate.get(), .cluster = &status_});
   admin::add_inspect_routes(router, {*metadata_.store, config_.metadata.path, config_.blobs.path}, *runtime_.pool);

@@ -1,0 +1,14 @@
+#pragma once
+// The route that starts an import from an upstream. Threads: any loop. What is passed outlives the server.
+
+#include "http/router.h"
+#include "src/node/catalog/catalog.h"
+#include "src/node/work/runner.h"
+
+namespace kraken::admin {
+
+/// `backends` is null if there are none.
+void add_import_route(http::Router& router, jobs::Runner& runner, catalog::Catalog& catalog,
+                      const backend::Backends* backends);
+
+}  // namespace kraken::admin
