@@ -25,6 +25,7 @@ struct ManifestRecord {
   std::uint64_t time_ms = 0;  // of the push or delete; 0: unknown
   bool deleted = false;
   bool cached = false;         // from an upstream
+  bool loaded = false;         // in an upstream's place
   bool imported = false;       // from any backend: its references grant no access, and may never have been fetched
   bool all_referrers = false;  // it is cached, and so are all referrers that its upstream listed
   bool described = false;      // this and the rest are its entry in the subject's referrers list
@@ -50,6 +51,7 @@ struct ManifestRecord {
     each("time_ms", s.time_ms);
     each("deleted", s.deleted);
     each("cached", s.cached);
+    each("loaded", s.loaded);
     each("imported", s.imported);
     each("all_referrers", s.all_referrers);
     each("described", s.described);
@@ -85,6 +87,7 @@ struct TagRecord {
   std::uint64_t time_ms = 0;
   bool deleted = false;
   bool cached = false;
+  bool loaded = false;
   std::string pushed_as = {};
   std::optional<TagVersion> version = {};
   TagAction action = {};  // this and the next three describe its last move
@@ -101,6 +104,7 @@ struct TagRecord {
     each("time_ms", s.time_ms);
     each("deleted", s.deleted);
     each("cached", s.cached);
+    each("loaded", s.loaded);
     each("pushed_as", s.pushed_as);
     each("version", s.version);
     each("action", s.action);

@@ -45,6 +45,11 @@ net::Task<TagFound> follow_backend(Catalog& catalog, Repository repository, TagN
   BackendImporter* const importer = catalog.importer();
   if (importer == nullptr || found.tombstone) co_return found;
   if (found.row && (intent == Intent::kChange || !found.row->provenance.is_imported())) co_return found;
+  // A loaded image came with all its signatures, and its upstream may be out of reach.
+  if (const auto subject = metadata::subject_of(tag.str()); subject && !found.row) {
+    const auto image = co_await catalog.metadata().manifests.get(repository, *subject, Read::kLocal);
+    if (image && image->row && image->row->provenance.is_loaded()) co_return found;
+  }
   co_return co_await importer->tag(std::move(repository), std::move(tag), std::move(found), intent);
 }
 

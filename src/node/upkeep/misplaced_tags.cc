@@ -61,14 +61,16 @@ net::Task<> MisplacedTags::scan_below(std::string prefix, Found& found) const {
   }
 }
 
-net::Task<> MisplacedTags::scan_repository(Repository repository, Found& found, std::size_t enough) const {
+net::Task<> MisplacedTags::scan_repository(Repository repository, Found& found, Until until) const {
   constexpr std::size_t kNamedMax = 20;
   metadata::Pages pages(metadata_, metadata_.shards().of(repository), metadata::state::ListTags{repository, ""},
                         metadata::Read::kLinearizable, metadata::Pace::kBackground);
-  while (pages.has_next() && found.count < enough) {
+  while (pages.has_next() && !(until == Until::kFirst && found.has_own)) {
     KR_CO_TRY(const auto page, co_await pages.next());
     for (const auto& [tag, row] : page.tags) {
       if (row.provenance.is_imported()) continue;
+      found.has_own = true;
+      if (row.provenance.is_loaded()) continue;
       if (found.count++ < kNamedMax) found.first.push_back({repository, tag});
     }
   }
@@ -79,17 +81,17 @@ net::Task<bool> MisplacedTags::are_in(Repository repository) const {
   const WallTime now = system_clock().wall();
   if (const auto known = verdicts_.find(repository.str(), now)) co_return *known;
   Found pushed;
-  KR_CO_CHECK(co_await scan_repository(repository, pushed, 1));
+  KR_CO_CHECK(co_await scan_repository(repository, pushed, Until::kFirst));
   const WallTime ended = system_clock().wall();
-  verdicts_.add(repository.str(), pushed.count > 0, ended + kCheckEvery, ended);
-  co_return pushed.count > 0;
+  verdicts_.add(repository.str(), pushed.has_own, ended + kCheckEvery, ended);
+  co_return pushed.has_own;
 }
 
 net::Task<bool> MisplacedTags::has_any_gone() const {
   const Found named = found();
   for (const QualifiedTag& name : named.first) {
     KR_CO_TRY(const auto now, co_await metadata_.tags.get(name.repository, name.tag, metadata::Read::kLocal));
-    if (!now.row || now.row->provenance.is_imported()) co_return true;
+    if (!now.row || now.row->provenance.is_imported() || now.row->provenance.is_loaded()) co_return true;
   }
   co_return false;
 }

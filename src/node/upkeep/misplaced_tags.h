@@ -23,19 +23,21 @@ class MisplacedTags {
   net::Worker watch();
   /// From memory. Empty if the last scan found none.
   std::string note() const;
-  /// Whether the repository had such a tag a few seconds ago. REQUIRES: its name belongs to an upstream.
+  /// Whether the repository had such a tag, or a loaded one, a few seconds ago.
+  /// REQUIRES: its name belongs to an upstream.
   net::Task<bool> are_in(Repository repository) const;
 
  private:
   struct Found {
     std::vector<QualifiedTag> first;
     std::size_t count = 0;
+    bool has_own = false;  // those, or loaded ones
   };
+  enum class Until : std::uint8_t { kEnd, kFirst };
   net::Task<> scan_if_due();
   net::Task<Found> scan() const;
   net::Task<> scan_below(std::string prefix, Found& found) const;
-  /// Ends after the page on which `found` reaches `enough` tags.
-  net::Task<> scan_repository(Repository repository, Found& found, std::size_t enough = SIZE_MAX) const;
+  net::Task<> scan_repository(Repository repository, Found& found, Until until = Until::kEnd) const;
   net::Task<bool> has_any_gone() const;
   Found found() const;
 

@@ -163,6 +163,7 @@ TEST(MetadataFormat, Enums) {
     using enum Origin;
     file.expect_bytes("Origin", bytes_of({kPushed, kReplicated, kAdopted, kCached}));
     file.expect_bytes("Origin::kRestored", bytes_of({kRestored}));
+    file.expect_bytes("Origin::kLoaded", bytes_of({kLoaded}));
   }
   {
     using enum TagAction;

@@ -9,7 +9,7 @@ bool valid(TaskKind kind) {
          (kind >= TaskKind::kRemoveRefs && kind <= TaskKind::kNotify);
 }
 
-bool valid(Origin origin) { return origin <= Origin::kRestored; }
+bool valid(Origin origin) { return origin <= Origin::kLoaded; }
 
 bool valid(TagAction action) { return action <= TagAction::kRestore; }
 

@@ -22,7 +22,7 @@ bool BlobRow::has_durable_backend() const {
 bool BlobRow::is_cached() const { return std::ranges::find(backends, kCacheMarker) != backends.end(); }
 
 std::string_view name(Origin origin) {
-  constexpr std::string_view kNames[] = {"pushed", "replicated", "adopted", "cached", "restored"};
+  constexpr std::string_view kNames[] = {"pushed", "replicated", "adopted", "cached", "restored", "loaded"};
   return kNames[static_cast<std::size_t>(origin)];
 }
 

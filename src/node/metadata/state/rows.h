@@ -164,6 +164,7 @@ enum class Origin : std::uint8_t {
   kAdopted = 2,  // from a backend that the cluster writes to
   kCached = 3,   // from an upstream
   kRestored = 4,  // from a backup
+  kLoaded = 5,    // pushed by an administrator, in place of an upstream's image
 };
 std::string_view name(Origin origin);
 
@@ -174,6 +175,7 @@ struct Provenance {
 
   bool is_recorded() const { return *this != Provenance{}; }
   bool is_cached() const { return origin == Origin::kCached; }
+  bool is_loaded() const { return origin == Origin::kLoaded; }
   bool is_imported() const { return origin == Origin::kAdopted || is_cached(); }
   auto fields(this auto& s) { return std::tie(s.origin, s.time_ms); }
   friend bool operator==(const Provenance&, const Provenance&) = default;
