@@ -9,11 +9,6 @@
 
 namespace kraken::tools {
 
-bool begins_with_host(const std::string& name) {
-  const std::size_t slash = name.find('/');
-  return slash != std::string::npos && (name.find_first_of(".:") < slash || name.starts_with("localhost/"));
-}
-
 std::string stored_name(const AdminSession& cluster, const std::string& name) {
   if (!begins_with_host(name)) return name;
   const auto stored = cluster.call(api::kCatalog.stored_name({name}));

@@ -6,12 +6,13 @@
 #include <string_view>
 #include <vector>
 
+#include "tools/client/image_choice.h"
+
 namespace kraken::tools {
 
 class AdminSession;
 
-/// It follows Docker's rule.
-bool begins_with_host(const std::string& name);
+using client::begins_with_host;
 
 /// Asks the cluster if the name begins with a host. After an error it returns `name`, and the command meets that error.
 std::string stored_name(const AdminSession& cluster, const std::string& name);

@@ -31,9 +31,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const test::TemporaryFolder folder;
   write_layout(folder.path(), text_of(data, size));
   if (const auto contents = client::read_layout(folder.path())) {
-    require(!contents->images.empty());
     for (const client::LayoutImage& image : contents->images)
-      require(client::manifests_below(folder.path() / client::kBlobDirectory, image.digest).has_value());
+      require(contents->manifests_below(image.digest).has_value());
   }
   if (const auto entries = client::read_index(folder.path())) {
     require(client::write_index(folder.path(), *entries).has_value());

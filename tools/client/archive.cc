@@ -3,15 +3,15 @@
 #include <fcntl.h>
 
 #include "src/base/json_fields.h"
-#include "src/core/manifest.h"
 #include "src/net/program.h"
 #include "tools/client/image_choice.h"
-#include "tools/client/layout.h"
-#include "tools/client/selection.h"
+#include "tools/client/transfer.h"
 #include "tools/client/work_directory.h"
 
 namespace kraken::client {
 namespace {
+
+namespace fs = std::filesystem;
 
 struct SavedImage {
   std::string config{};
@@ -30,30 +30,35 @@ struct SavedImages {
   static Result<SavedImages> from_wire(std::vector<SavedImage> images) { return SavedImages{std::move(images)}; }
 };
 
-/// The paths of the chosen image's config and layers.
-Result<std::vector<artifact::File>> saved_files(const std::string& text, const ImageCandidate& destination,
-                                                const std::string& selected) {
-  const auto saved = parse_message<SavedImages>(text);
-  if (!saved) return fail(Code::kInvalidArgument, "the archive's manifest.json is not from `docker save`");
-  const std::vector<SavedImage>& images = saved->all;
-  std::vector<ImageCandidate> candidates;
-  std::vector<std::size_t> positions;  // of each candidate in `images`
-  for (std::size_t i = 0; i < images.size(); ++i) {
-    const std::string id = fmt::format("#{}", i + 1);
-    if (images[i].names.empty()) candidates.push_back({id, "", ""});
-    for (const std::string& name : images[i].names)
-      candidates.push_back({id, name.substr(0, name.rfind(':')), name.substr(name.rfind(':') + 1)});
-    positions.resize(candidates.size(), i);
-  }
-  KR_TRY(const std::size_t chosen, choose_image(candidates, destination, selected));
-  const SavedImage& image = images[positions[chosen]];
-  std::vector<artifact::File> files{{image.config}};
-  for (const std::string& layer : image.layers) files.push_back({layer});
-  for (const artifact::File& file : files) KR_CHECK(artifact::check_path(file.path));
-  return files;
+/// None unless the directory has such a file.
+std::vector<SavedImage> saved_images(const fs::path& root) {
+  const std::string text = file::read_all(root / "manifest.json", kManifestBytesMax).value_or("");
+  return parse_message<SavedImages>(text).value_or(SavedImages()).all;
 }
 
-Result<std::string> layer_type(const std::filesystem::path& path) {
+bool is_oci_layout(const fs::path& root) {
+  std::error_code absent;
+  return fs::exists(root / "oci-layout", absent) ||
+         (fs::exists(root / "index.json", absent) && fs::exists(root / kBlobDirectory, absent));
+}
+
+bool is_skopeo_directory(const fs::path& root) {
+  return file::read_all(root / "version", 100).value_or("").starts_with("Directory Transport Version:");
+}
+
+/// Files that came from elsewhere must not make a push read this host's.
+Result<> check_confined(const fs::path& directory) {
+  const fs::path root = fs::canonical(directory);
+  for (const fs::directory_entry& entry : fs::recursive_directory_iterator(root)) {
+    const bool leaves = entry.is_symlink() && *fs::weakly_canonical(entry).lexically_relative(root).begin() == "..";
+    if (leaves || entry.is_other())
+      return fail(Code::kInvalidArgument, "{} is a special file, or a link that leaves the directory; save it again",
+                  entry.path().lexically_relative(root).string());
+  }
+  return {};
+}
+
+Result<std::string> layer_type(const fs::path& path) {
   KR_TRY(const UniqueFd fd, file::open(path, O_RDONLY));
   std::string magic(4, '\0');
   KR_CHECK(file::read_at(fd.get(), magic, 0));
@@ -61,54 +66,109 @@ Result<std::string> layer_type(const std::filesystem::path& path) {
   return fmt::format("application/vnd.oci.image.layer.v1.tar{}", compression);
 }
 
-Result<Digest> push_saved(const Transfer& transfer, const std::string& images, const std::string& reference,
-                          const std::string& selected) {
-  Registry& registry = transfer.registry;
-  const ImageCandidate destination{reference, registry.repository().str(), reference};
-  KR_TRY(auto files, saved_files(images, destination, selected));
-  transfer.observer.step("the layers to be hashed");
-  nlohmann::json manifest{
-      {"schemaVersion", 2}, {"mediaType", media_type::kOciManifest}, {"layers", nlohmann::json::array()}};
-  for (artifact::File& file : files) {
-    KR_CHECK(measure(transfer.root, file));
-    KR_TRY(const std::string type, layer_type(transfer.root / file.path));
-    manifest["layers"].push_back({{"mediaType", type}, {"digest", file.digest.str()}, {"size", file.bytes}});
-  }
-  manifest["config"] = manifest["layers"][0];
-  manifest["config"]["mediaType"] = "application/vnd.oci.image.config.v1+json";
-  manifest["layers"].erase(0);
-  KR_CHECK(transfer.upload(std::move(files)));
-  transfer.observer.step("the manifest to be committed");
-  KR_CHECK(registry.run(registry.put_manifest(reference, std::string(media_type::kOciManifest), manifest.dump())));
-  return Digest::of(manifest.dump());
+/// `known` has the descriptors by path, since images share layers.
+Result<nlohmann::json> describe_saved(Layout& layout, nlohmann::json& known, const std::string& path) {
+  if (known.contains(path)) return known[path];
+  KR_CHECK(artifact::check_path(path));
+  artifact::File file{path};
+  KR_CHECK(measure(layout.root, file));
+  KR_TRY(const std::string type, layer_type(layout.root / path));
+  layout.paths.emplace(file.digest, path);
+  known[path] = {{"mediaType", type}, {"digest", file.digest.str()}, {"size", file.bytes}};
+  return known[path];
 }
 
-Result<Digest> unpack_and_push(const Transfer& transfer, const std::string& archive, const std::string& reference,
-                               const std::string& selected) {
-  transfer.observer.step("the archive to be unpacked");
-  std::error_code absent;
-  std::filesystem::remove_all(transfer.root, absent);
-  KR_CHECK(file::make_folders(transfer.root));
-  KR_TRY(const auto tar, transfer.registry.run(net::run_program({"tar", "-xof", archive, "-C", transfer.root})));
+/// This form has no manifests, so they are built here.
+Result<Layout> read_saved(const fs::path& root) {
+  KR_CHECK(check_confined(root));
+  Layout layout{root};
+  nlohmann::json known = nlohmann::json::object();
+  for (const SavedImage& image : saved_images(root)) {
+    nlohmann::json manifest{
+        {"schemaVersion", 2}, {"mediaType", media_type::kOciManifest}, {"layers", nlohmann::json::array()}};
+    KR_TRY(nlohmann::json config, describe_saved(layout, known, image.config));
+    config["mediaType"] = "application/vnd.oci.image.config.v1+json";
+    manifest["config"] = std::move(config);
+    for (const std::string& path : image.layers) {
+      KR_TRY(nlohmann::json layer, describe_saved(layout, known, path));
+      manifest["layers"].push_back(std::move(layer));
+    }
+    const Digest digest = Digest::of(manifest.dump());
+    layout.bodies.emplace(digest, manifest.dump());
+    if (image.names.empty()) layout.images.push_back({digest});
+    for (const std::string& text : image.names) {
+      LayoutName name = LayoutName::of(text);
+      name.repository = whole_name(name.repository);
+      layout.images.push_back({digest, std::move(name)});
+    }
+  }
+  return layout;
+}
+
+/// It has one image, and names the other files HEX and HEX.manifest.json.
+Result<Layout> read_skopeo_directory(const fs::path& root) {
+  KR_TRY(const std::string body, file::read_all(root / "manifest.json", kManifestBytesMax));
+  Layout layout{root};
+  layout.images.push_back({Digest::of(body)});
+  layout.bodies.emplace(Digest::of(body), body);
+  for (const fs::directory_entry& entry : fs::directory_iterator(root)) {
+    const std::string name = entry.path().filename().string();
+    if (name.contains("signature-"))
+      return fail(Code::kUnsupported, "{} is a signature in skopeo's own format; push the image with `skopeo copy`",
+                  name);
+    if (const auto digest = Digest::from_hex(name.substr(0, name.find('.')))) layout.paths.emplace(*digest, name);
+  }
+  return layout;
+}
+
+Result<Layout> read_directory(const fs::path& root) {
+  if (is_skopeo_directory(root)) return read_skopeo_directory(root);
+  // Beside index.json, manifest.json has one platform for older readers. Docker lists an untagged image only there.
+  if (is_oci_layout(root)) {
+    KR_TRY(Layout layout, read_layout(root));
+    if (!layout.images.empty()) return layout;
+  }
+  return read_saved(root);
+}
+
+Result<Layout> read_archive(const fs::path& archive, const fs::path& root) {
+  fs::remove_all(root);
+  KR_CHECK(file::make_folders(root));
+  net::Loop loop("tar");
+  // tar takes a name with a colon before the first slash for a remote host.
+  KR_TRY(const auto tar, net::block_on(loop.executor(), net::run_program({"tar", "-xof", "." / archive, "-C", root})));
   if (tar.code != 0)
-    return fail(Code::kInvalidArgument, "cannot unpack {} as an image archive: {}", archive, tar.output);
-  KR_CHECK(scan(transfer.root, {}));  // no link may lead to this host's files
-  // Docker's index.json also lists the platforms that it did not save.
-  if (const auto images = file::read_all(transfer.root / "manifest.json", kManifestBytesMax))
-    return push_saved(transfer, *images, reference, selected);
-  if (is_layout(transfer.root)) return push_layout(transfer, reference, selected);
-  return fail(Code::kInvalidArgument, "{} is not from `docker save`; to push its files, unpack it first", archive);
+    return fail(Code::kInvalidArgument, "cannot unpack {} as an image archive: {}", archive.string(), tar.output);
+  KR_CHECK(check_confined(root));
+  const std::vector<fs::path> entries(fs::directory_iterator(root), fs::directory_iterator{});
+  return read_directory(entries.size() == 1 && has_images(entries.front()) ? entries.front() : root);
+}
+
+Result<Layout> read_images(const fs::path& path, const std::optional<WorkDirectory>& work) try {
+  KR_TRY(Layout layout, work ? read_archive(path, work->path() / "archive") : read_directory(path));
+  if (!layout.images.empty()) return layout;
+  return fail(Code::kInvalidArgument, "{} has no image, neither in an OCI layout nor from `docker save`{}",
+              path.string(), work ? "; to push its files, unpack it first" : "");
+} catch (const fs::filesystem_error& error) {
+  return fail_errno(error.code().value(), "read " + (error.path1().empty() ? path : error.path1()).string());
 }
 
 }  // namespace
 
-Result<Digest> push_archive(Transfer transfer, const std::string& reference, const std::string& selected) {
-  KR_TRY(const auto work, WorkDirectory::open(transfer.registry.name() + ":" + reference));
-  // tar takes a name with a colon before the first slash for a remote host.
-  const std::string archive = "." / std::exchange(transfer.root, work.path() / "archive");
-  const auto pushed = unpack_and_push(transfer, archive, reference, selected);
-  work.remove();
-  return pushed;
+bool has_images(const fs::path& directory) {
+  return is_oci_layout(directory) || is_skopeo_directory(directory) || !saved_images(directory).empty();
+}
+
+Result<> with_images(const fs::path& path, std::string_view purpose,
+                     const std::function<Result<>(const Layout&)>& use) {
+  std::optional<WorkDirectory> work;
+  if (std::error_code absent; !fs::is_directory(path, absent)) {
+    KR_TRY(work, WorkDirectory::open(purpose));
+  }
+  const auto layout = read_images(path, work);
+  Result<> used = layout ? use(*layout) : std::unexpected(layout.error());
+  if (work) work->remove();
+  return used;
 }
 
 }  // namespace kraken::client

@@ -1,12 +1,19 @@
 #pragma once
-// Pushes a tar archive from `docker save`, or of an OCI image layout. Blocks. Threads: not on a loop.
+// The one reader of saved images, as a directory or a tar archive: an OCI layout, what `docker save` wrote before it
+// adopted that, or skopeo's `dir:`. Blocks. Threads: not on a loop.
 
-#include "tools/client/transfer.h"
+#include <functional>
+
+#include "tools/client/layout_index.h"
 
 namespace kraken::client {
 
-/// `transfer.root` is the archive, which the host's `tar` unpacks. `selected` is as for choose_image. Returns the
-/// manifest's digest.
-Result<Digest> push_archive(Transfer transfer, const std::string& reference, const std::string& selected);
+/// Otherwise it is a directory of plain files.
+bool has_images(const std::filesystem::path& directory);
+
+/// Calls `use` with a layout that has at least one image. For that time, the host's `tar` unpacks an archive into the
+/// WorkDirectory of `purpose`.
+Result<> with_images(const std::filesystem::path& path, std::string_view purpose,
+                     const std::function<Result<>(const Layout&)>& use);
 
 }  // namespace kraken::client

@@ -1,20 +1,26 @@
 // kraken push and kraken pull: a directory or an OCI image layout to a registry and back (tools/client).
 
 #include <map>
+#include <set>
 
+#include "config/host.h"
+#include "config/registry_name.h"
 #include "src/api/messages/swarm.h"
+#include "src/api/teams.h"
 #include "src/api/uber.h"
+#include "src/base/printable.h"
 #include "src/base/text.h"
 #include "src/net/program.h"
 #include "src/registry/hub/names.h"
 #include "src/registry/oci/mirror_request.h"
-#include "tools/access/docker_credentials.h"
+#include "storage/backend/layout.h"
 #include "tools/admin_session.h"
 #include "tools/asked.h"
 #include "tools/caller.h"
 #include "tools/client/archive.h"
 #include "tools/client/directory.h"
-#include "tools/client/layout.h"
+#include "tools/client/layout_pull.h"
+#include "tools/client/layout_push.h"
 #include "tools/command.h"
 #include "tools/image_names.h"
 #include "tools/images/progress.h"
@@ -29,31 +35,20 @@ constexpr Duration kResponseTimeout = std::chrono::minutes(15);
 struct ImageName {
   Target registry;
   Repository repository;
-  std::string reference;       // tag or digest
+  std::string reference;       // the digest if there is one, or else the tag
+  std::string tag;             // empty if there is only a digest
   bool has_reference = false;  // otherwise it is the default
   std::string spelling;        // the repository as it was typed
   std::string upstream;        // the host that the repository begins with, if any
+
+  bool is_pinned() const { return reference != tag; }
+  /// What follows `upstream`.
+  std::string path() const { return repository.str().substr(upstream.size()); }
 };
 
-/// For a host that was named without one: that of its login, as other clients assume, or else `usual`.
-std::uint16_t port_of(const Target& registry, const std::string& repository, std::uint16_t usual) {
-  constexpr std::uint16_t kHttpsPort = 443;
-  const Ports ports;
-  const std::string& host = registry.host;
-  if (config::is_loopback(host) || registry.scheme == client::Scheme::kHttp) return usual;
-  if (const auto login = saved_login(host, 0); login && login->port != 0 && login->port != ports.admin) {
-    const bool may_have_agent = usual == ports.agent && !ports.is_load_balancer(login->port);
-    return may_have_agent ? usual : login->port;
-  }
-  // An error may hide a login for that port, and connect_registry reports it.
-  const auto saved = docker_login({host, kHttpsPort}, repository);
-  const bool may_be_https = registry.scheme == client::Scheme::kHttps || !saved || saved->has_value();
-  return may_be_https && !Caller().accepts({host, usual}, std::chrono::seconds(2)) ? kHttpsPort : usual;
-}
-
-/// "127.0.0.1:15000/library/app:v1" or "...@sha256:<hex>", perhaps after a scheme; the tag is `latest` where none is
-/// given. Where `host` (of --host) is given no host stands before the repository; "/library/app:v1" has one that is to
-/// be found.
+/// "127.0.0.1:15000/library/app:v1" with or without "@sha256:<hex>", perhaps after a scheme; the tag is `latest` where
+/// none is given. Where `host` (of --host) is given no host stands before the repository; "/library/app:v1" has one
+/// that is to be found.
 Result<ImageName> parse_image(std::string_view written, const std::string& host, ServerKind asked, bool may_be_model) {
   const std::uint16_t default_port = asked == ServerKind::kPush ? Ports().proxy : Ports().agent;
   const client::Scheme scheme = client::take_scheme(written);
@@ -82,18 +77,20 @@ Result<ImageName> parse_image(std::string_view written, const std::string& host,
   name.spelling = rest.substr(0, rest.find_first_of(":@"));
   name.has_reference = name.spelling != rest;
   if (may_be_model) rest = hub::image_name_of(rest);
-  name.reference = "latest";
-  if (const std::size_t at = rest.find('@'); at != std::string::npos) {
+  const client::LayoutName parts = client::LayoutName::of(rest);
+  const std::size_t at = rest.find('@');
+  if (!name.has_reference) name.tag = "latest";
+  if (rest.find(':') < at) {
+    KR_TRY(const TagName tag, TagName::parse(parts.tag));
+    name.tag = tag.str();
+  }
+  name.reference = name.tag;
+  if (at != std::string::npos) {
     KR_TRY(const Digest digest, Digest::parse(rest.substr(at + 1)));
     name.reference = digest.str();
-    rest.resize(at);
-  } else if (const std::size_t colon = rest.rfind(':'); colon != std::string::npos) {
-    KR_TRY(const TagName tag, TagName::parse(rest.substr(colon + 1)));
-    name.reference = tag.str();
-    rest.resize(colon);
   }
-  KR_TRY(name.repository, Repository::parse(rest));
-  if (name.registry.port == 0) name.registry.port = port_of(name.registry, rest, default_port);
+  KR_TRY(name.repository, Repository::parse(parts.repository));
+  if (name.registry.port == 0) name.registry.port = registry_port(name.registry, parts.repository, default_port);
   return name;
 }
 
@@ -127,7 +124,7 @@ struct PushArguments {
   bool all = false;
 
   void declare(Options& options) {
-    options.add("layout", from, arg::kText, "Directory of files, OCI image layout, or archive from `docker save`")
+    options.add("layout", from, arg::kText, "Directory of files, or of saved images, or an archive of images")
         .required();
     options
         .add("image", to, arg::kText,
@@ -143,8 +140,7 @@ struct PushArguments {
         .one_at_a_time();
     options.add("--select", selected, arg::text("IMAGE"),
                 "Push the layout's or archive's image that has this tag, name or digest");
-    options
-        .add("--all", all, "Push every image of the layout under its own name; the destination is then HOST[/PREFIX]")
+    options.add("--all", all, "Push every image under its own name; the destination is then HOST[/PREFIX]")
         .excludes("--include")
         .excludes("--exclude")
         .excludes("--select");
@@ -160,7 +156,7 @@ struct PullArguments {
   void declare(Options& options) {
     options
         .add("image", from, arg::kText,
-             "Source: [http://]HOST[:16000]/REPOSITORY:TAG or @DIGEST; omit HOST to use --host")
+             "Source: [http://]HOST[:16000]/REPOSITORY[:TAG][@DIGEST]; omit HOST to use --host")
         .required();
     options.add("layout", to, arg::kText, "Layout directory to create or add to; required without --to or --load");
     options
@@ -190,7 +186,7 @@ struct PullArguments {
 
 bool is_plain_directory(const std::string& path) {
   std::error_code absent;
-  return std::filesystem::is_directory(path, absent) && !client::is_layout(path);
+  return std::filesystem::is_directory(path, absent) && !client::has_images(path);
 }
 
 Result<Digest> pull_files(const client::Transfer& transfer, const ImageName& image, const PullArguments& arguments) {
@@ -207,22 +203,13 @@ Result<Digest> pull_files(const client::Transfer& transfer, const ImageName& ima
   return client::pull_directory(transfer, "main", arguments.selection, arguments.overwrite);
 }
 
-Result<Digest> push(const ImageName& image, const PushArguments& arguments) {
-  if (::access(arguments.from.c_str(), R_OK) != 0) return fail_errno(errno, "read " + arguments.from);
-  const bool is_image = !is_plain_directory(arguments.from);
-  if (is_image && !arguments.selection.is_everything())
-    return fail(Code::kInvalidArgument, "--include and --exclude do not apply to an image");
-  if (!is_image && !arguments.selected.empty())
-    return fail(Code::kInvalidArgument, "--select applies only to a layout or an archive");
-  const auto push_image = client::is_layout(arguments.from) ? client::push_layout : client::push_archive;
-  KR_TRY(const auto registry,
-         connect_registry(image.registry, image.repository, net::Servers::kNamed, kResponseTimeout));
-  Progress progress("push");
-  const client::Transfer transfer{*registry, progress, arguments.from};
-  KR_TRY(const Digest digest, is_image ? push_image(transfer, image.reference, arguments.selected)
-                                       : client::push_directory(transfer, image.reference, arguments.selection));
-  progress.finish();
-  return digest;
+/// What pods call the image.
+client::LayoutName layout_name(const ImageName& image) {
+  const std::string& repository = image.repository.str();
+  std::string whole = image.upstream.empty() ? pod_name(repository) : image.upstream + image.path();
+  if (image.upstream.empty() && whole == repository)
+    whole.insert(0, config::canonical_host(config::host_with_port(image.registry.host, image.registry.port)) + "/");
+  return {client::whole_name(whole), image.tag, repository};
 }
 
 Result<client::Pulled> pull_from(const Repository& source, const ImageName& image, const PullArguments& arguments) {
@@ -233,7 +220,7 @@ Result<client::Pulled> pull_from(const Repository& source, const ImageName& imag
   client::Pulled pulled{};
   if (is_layout) {
     const client::LayoutPull options{.with_attachments = !arguments.no_attachments, .overwrites = arguments.overwrite};
-    KR_TRY(pulled, client::pull_layout(transfer, image.repository, image.reference, options));
+    KR_TRY(pulled, client::pull_layout(transfer, image.reference, layout_name(image), options));
   } else {
     KR_TRY(pulled.digest, pull_files(transfer, image, arguments));
   }
@@ -249,17 +236,17 @@ Result<client::Pulled> pull(const ImageName& image, const PullArguments& argumen
   };
   const auto pulled = pull_from(image.repository, image, arguments);
   if (!is_absent(pulled) || image.upstream.empty()) return pulled;
-  const std::string path = image.repository.str().substr(image.upstream.size());
-  const auto source = Repository::parse(registry::mirror_path(image.upstream, true) + path);
+  const auto source = Repository::parse(registry::mirror_path(image.upstream, true) + image.path());
   const auto mirrored = source ? pull_from(*source, image, arguments) : pulled;
   return mirrored || mirrored.error().code != Code::kNotFound ? mirrored : pulled;
 }
 
 /// Has the runtime pull the image, then renames it to its name without the registry.
 Result<Digest> load_image(const ImageName& image, const std::string& runtime) {
-  if (image.reference.contains(':')) return fail(Code::kInvalidArgument, "--load requires a tag, not a digest");
-  const std::string name = image.repository.str() + ":" + image.reference;
-  const std::string source = config::host_with_port(image.registry.host, image.registry.port) + "/" + name;
+  if (image.tag.empty()) return fail(Code::kInvalidArgument, "--load requires a tag, not only a digest");
+  const std::string name = image.repository.str() + ":" + image.tag;
+  const std::string source = config::host_with_port(image.registry.host, image.registry.port) + "/" +
+                             (image.is_pinned() ? image.repository.str() + "@" + image.reference : name);
   // For an exit code that tells a missing image from a missing agent.
   KR_TRY(const auto registry,
          connect_registry(image.registry, image.repository, net::Servers::kNamedOrAgents, std::chrono::minutes(1)));
@@ -278,36 +265,164 @@ Result<Digest> load_image(const ImageName& image, const std::string& runtime) {
   return Digest::of(manifest);
 }
 
+Result<std::unique_ptr<client::Registry>> connect_to_push(const ImageName& image) {
+  return connect_registry(image.registry, image.repository, net::Servers::kNamed, kResponseTimeout);
+}
+
+Result<Digest> push_files(const ImageName& image, const PushArguments& arguments) {
+  if (!arguments.selected.empty())
+    return fail(Code::kInvalidArgument, "--select applies only to a layout or an archive");
+  if (image.is_pinned() && !image.tag.empty())
+    return fail(Code::kInvalidArgument, "a directory's digest follows from its files; name only the tag");
+  KR_TRY(const auto registry, connect_to_push(image));
+  Progress progress("push");
+  const client::Transfer transfer{*registry, progress, arguments.from};
+  KR_TRY(const Digest digest, client::push_directory(transfer, image.reference, arguments.selection));
+  progress.finish();
+  return digest;
+}
+
+/// Where one image of a layout goes.
+struct Destination {
+  client::LayoutImage image;
+  ImageName name;
+  std::string shown{};  // the line of output has it after the digest
+  bool is_load = name.repository.str().starts_with(backend::kUpstreamSelector);
+
+  /// Moves it to where a cluster looks when a pod asks for the repository `whole`. False: the registry is no cluster,
+  /// or answers for no such host.
+  Result<bool> serve_as(client::Registry& cluster, const std::string& whole) {
+    const std::string target = api::kCatalog.stored_name({whole}).target;
+    const auto body = cluster.run(cluster.call(cluster.request(http::Method::kGet, target), "the name " + whole));
+    if (!body && body.error().retryable()) return std::unexpected(body.error());
+    const auto stored = parse_message<api::StoredName>(body.value_or(""));
+    if (!stored || stored->name == whole) return false;
+    KR_TRY(name.repository, Repository::parse(stored->name));
+    is_load = true;
+    return true;
+  }
+
+  Result<std::unique_ptr<client::Registry>> connect() const {
+    auto connected = connect_to_push(name);
+    if (connected && is_load) (*connected)->set_header(registry::kLoadHeader, "true");
+    return connected;
+  }
+};
+
+Result<std::vector<Destination>> destination_of_one(const client::Layout& layout, const ImageName& name,
+                                                    const std::string& selected) {
+  std::vector<client::ImageCandidate> candidates;
+  for (const auto& one : layout.images) candidates.push_back({one.digest.str(), one.name.repository, one.name.tag});
+  KR_TRY(const std::size_t chosen,
+         client::choose_image(candidates, {name.reference, name.repository.str(), name.tag}, selected));
+  Destination destination{layout.images[chosen], name};
+  if (!name.upstream.empty()) {
+    KR_TRY(const auto cluster, connect_to_push(name));
+    KR_CHECK(destination.serve_as(*cluster, name.upstream + name.path()));
+  }
+  return std::vector<Destination>{std::move(destination)};
+}
+
+std::string written_name(const std::string& prefix, const std::string& repository, const client::LayoutImage& image) {
+  return prefix + (repository.empty() ? "" : "/" + repository) +
+         (image.name.tag.empty() ? "@" + image.digest.str() : ":" + image.name.tag);
+}
+
+Result<> keep_pod_names(std::vector<Destination>& destinations, const std::string& address) {
+  std::unique_ptr<client::Registry> cluster;
+  std::set<std::string> unknown_hosts;
+  for (Destination& one : destinations) {
+    const std::string& whole = one.image.name.repository;
+    if (!begins_with_host(whole)) continue;
+    if (!cluster) {
+      KR_TRY(cluster, connect_to_push(one.name));
+    }
+    KR_TRY(const bool is_served, one.serve_as(*cluster, whole));
+    if (is_served) one.shown = written_name(address, whole, one.image);
+    if (!is_served && !one.name.upstream.empty()) unknown_hosts.insert(one.name.upstream);
+  }
+  for (const std::string& host : unknown_hosts)
+    fmt::print(stderr,
+               "warning: the destination does not answer for {}, so pods cannot use the names of these images; add it "
+               "to registry.mirrors, and push again\n",
+               host);
+  return {};
+}
+
 /// `arguments.to` is a host, and perhaps a prefix for the images' own names.
-Result<> push_all(const PushArguments& arguments, Printer& out) {
-  KR_TRY(const client::LayoutContents layout, client::read_layout(arguments.from));
+Result<std::vector<Destination>> destinations_of_all(const client::Layout& layout, const PushArguments& arguments) {
   const std::string prefix(trim_end(arguments.to, "/"));
   std::string_view address = prefix;
   client::take_scheme(address);
-  std::vector<std::string> names;
-  std::map<std::string, Digest> digests;  // by name
+  const bool has_prefix = address.contains('/') || (!address.empty() && !arguments.host.empty());
+  std::vector<Destination> destinations;
   for (const client::LayoutImage& one : layout.images) {
-    if (one.repository.empty() && !address.contains('/') && arguments.host.empty())
+    if (one.name.repository.empty() && !has_prefix)
       return fail(Code::kInvalidArgument,
                   "the layout has no name for {}; name a repository after the host, as in {}/team/app",
                   one.digest.str(), prefix);
-    const std::string& name = names.emplace_back(prefix + (one.repository.empty() ? "" : "/" + one.repository) +
-                                                 (one.tag.empty() ? "@" + one.digest.str() : ":" + one.tag));
-    if (digests.emplace(name, one.digest).first->second != one.digest)
-      return fail(Code::kInvalidArgument,
-                  "nothing was pushed, because two images would be named {}; push each with --select", name);
+    std::string repository = one.name.short_name;
+    if (has_prefix) std::ranges::replace(repository, ':', '-');
+    const std::string written = written_name(prefix, repository, one);
+    auto name = parse_image(written, arguments.host, ServerKind::kPush, false);
+    if (!name) return std::unexpected(name.error().within(printable(written)));
+    destinations.push_back({one, *std::move(name), written});
   }
-  for (const std::string& name : names) {
-    const Digest& digest = digests.at(name);
-    KR_TRY(const ImageName image, parse_image(name, arguments.host, ServerKind::kPush, false));
-    KR_TRY(const auto registry,
-           connect_registry(image.registry, image.repository, net::Servers::kNamed, kResponseTimeout));
-    Progress progress("push");
-    KR_CHECK(client::push_layout_image({*registry, progress, arguments.from}, layout, digest, image.reference));
-    progress.finish();
-    out.print("{} {}\n", digest.str(), name);
+  if (!has_prefix) KR_CHECK(keep_pod_names(destinations, prefix));
+  std::map<std::string, Digest> digests;  // by name
+  for (const Destination& one : destinations) {
+    const std::string name = one.name.repository.str() + ":" + one.name.reference;
+    if (digests.emplace(name, one.image.digest).first->second != one.image.digest)
+      return fail(Code::kInvalidArgument,
+                  "nothing was pushed, because two images would be named {}; push each with --select", one.shown);
+  }
+  return destinations;
+}
+
+Result<client::StagedImage> stage(client::Registry& registry, const client::Layout& layout, const Destination& to) {
+  Progress progress("push");
+  KR_TRY(client::StagedImage staged, client::stage_image(registry, progress, layout, to.image));
+  progress.finish();
+  if (to.name.is_pinned() && to.name.reference != staged.manifest.digest.str())
+    return fail(Code::kInvalidArgument, "the image has the digest {}, not {}; save all of that image, or name a tag",
+                staged.manifest.digest.str(), to.name.reference);
+  return staged;
+}
+
+/// No tag changes until the registry has all images.
+Result<> push_images(const client::Layout& layout, const std::vector<Destination>& destinations, Printer& out) {
+  const bool are_many = destinations.size() > 1;
+  std::unique_ptr<client::Registry> registry;
+  std::vector<client::StagedImage> staged;
+  for (const Destination& to : destinations) {
+    KR_TRY(registry, to.connect());
+    auto one = stage(*registry, layout, to);
+    if (!one) return std::unexpected(are_many ? one.error().within("no tag was changed: " + to.shown) : one.error());
+    if (are_many) KR_CHECK(client::hold_image(*registry, *one));
+    staged.push_back(*std::move(one));
+  }
+  for (std::size_t i = 0; i < destinations.size(); ++i) {
+    const Destination& to = destinations[i];
+    if (are_many) {
+      KR_TRY(registry, to.connect());
+    }
+    KR_CHECK(client::publish_image(*registry, staged[i], to.name.tag.empty() ? to.name.reference : to.name.tag));
+    out.print("{}{}{}\n", staged[i].manifest.digest.str(), to.shown.empty() ? "" : " ", to.shown);
   }
   return {};
+}
+
+/// Without a `name`, it pushes all.
+Result<> push_saved(const std::optional<ImageName>& name, const PushArguments& arguments, Printer& out) {
+  if (::access(arguments.from.c_str(), R_OK) != 0) return fail_errno(errno, "read " + arguments.from);
+  if (!arguments.selection.is_everything())
+    return fail(Code::kInvalidArgument, "--include and --exclude do not apply to an image");
+  const std::string purpose = fmt::format("{} {} {}", arguments.from, arguments.host, arguments.to);
+  return client::with_images(arguments.from, purpose, [&](const client::Layout& layout) -> Result<> {
+    KR_TRY(const auto destinations,
+           name ? destination_of_one(layout, *name, arguments.selected) : destinations_of_all(layout, arguments));
+    return push_images(layout, destinations, out);
+  });
 }
 
 Outcome digest_outcome(const Result<Digest>& digest, std::string_view what) {
@@ -316,10 +431,12 @@ Outcome digest_outcome(const Result<Digest>& digest, std::string_view what) {
 }
 
 Outcome push_content(const PushArguments& arguments, Printer& out) {
-  if (arguments.all) return outcome_of(push_all(arguments, out), "push");
-  const auto image = parse_image(arguments.to, arguments.host, ServerKind::kPush, is_plain_directory(arguments.from));
+  if (arguments.all) return outcome_of(push_saved(std::nullopt, arguments, out), "push");
+  const bool has_files = is_plain_directory(arguments.from);
+  const auto image = parse_image(arguments.to, arguments.host, ServerKind::kPush, has_files);
   if (!image) return refused(image.error());
-  return digest_outcome(push(*image, arguments), "push");
+  if (has_files) return digest_outcome(push_files(*image, arguments), "push");
+  return outcome_of(push_saved(*image, arguments, out), "push");
 }
 
 Outcome pull_content(const PullArguments& arguments) {
@@ -345,6 +462,7 @@ Commands transfer_commands() {
               "Example:\n  skopeo copy docker://debian:12 oci:debian\n"
               "  kraken push debian 127.0.0.1/library/debian:12\n"
               "  kraken push debian /library/debian:12\n"
+              "  kraken push --all images.tar 127.0.0.1\n"
               "  kraken push ./checkpoint /models/team/ranker:main\n\n"
               "Prints the manifest's digest. Refuses a directory with files that usually hold secrets."),
           command<pull_content, PullArguments>(

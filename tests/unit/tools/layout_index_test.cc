@@ -28,9 +28,13 @@ class LayoutIndexTest : public testing::Test {
     EXPECT_TRUE(file::replace(layout_ / kBlobDirectory / Digest::of(body).hex(), body));
     return {{"mediaType", media_type::kOciManifest}, {"digest", Digest::of(body).str()}, {"size", body.size()}};
   }
-  static Tree tagged(Tree entry, const std::string& tag) {
-    entry["annotations"][kTagKey] = tag;
+  static Tree with(Tree entry, const std::string& key, const std::string& value) {
+    entry["annotations"][key] = value;
     return entry;
+  }
+  static Tree tagged(Tree entry, const std::string& tag) { return with(std::move(entry), kTagKey, tag); }
+  static Tree of_kind(Tree entry, const std::string& kind) {
+    return with(std::move(entry), "kind", "dev.cosignproject.cosign/" + kind);
   }
 
   const kraken::test::TemporaryFolder folder_;
@@ -42,10 +46,52 @@ TEST_F(LayoutIndexTest, AttachmentsAreNoImages) {
   const Digest digest = image_of(image).digest;
   const Tree signature = tagged(put("signature"), "sha256-" + digest.hex() + ".sig");
   ASSERT_TRUE(write_index(layout_, Tree::array({tagged(image, "v1"), put("referrer", image), signature})));
-  const LayoutContents contents = read_layout(layout_).value();
+  const Layout contents = read_layout(layout_).value();
   ASSERT_EQ(contents.images.size(), 1U);
-  EXPECT_EQ(contents.images[0].tag, "v1");
+  EXPECT_EQ(contents.images[0].name.tag, "v1");
   EXPECT_EQ(contents.attachments.count(digest), 2U);
+}
+
+TEST_F(LayoutIndexTest, NamesStayWhole) {
+  const Tree image = put("image");
+  const std::string digest = image_of(image).digest.str();
+  const auto name_of = [&](const std::string& whole, const std::string& tag) {
+    const LayoutName name = image_of(with(tagged(image, tag), kNameKey, whole)).name;
+    return name.repository + " " + name.tag;
+  };
+  EXPECT_EQ(name_of("a.test:5000/team/app:v1", "v1"), "a.test:5000/team/app v1");
+  EXPECT_EQ(name_of("", "a.test:5000/team/app:v1"), "a.test:5000/team/app v1");
+  EXPECT_EQ(name_of("", "a.test:5000/team/app"), "a.test:5000/team/app ");
+  EXPECT_EQ(name_of("a.test/app:v1@" + digest, "v1@" + digest), "a.test/app v1");
+  EXPECT_EQ(name_of("a.test/app@" + digest, "@" + digest), "a.test/app ");
+  EXPECT_EQ(name_of("a.test/app:v1", "v2"), "a.test/app v2") << "another tool has tagged it since";
+  EXPECT_EQ(name_of(digest, digest), " ");
+}
+
+TEST_F(LayoutIndexTest, CosignsEntriesGetItsTags) {
+  const Tree image = put("image");
+  const Digest digest = image_of(image).digest;
+  put("a bundle without an entry", image);
+  ASSERT_TRUE(write_index(
+      layout_, Tree::array({of_kind(put("sigs"), "sigs"), of_kind(image, "image"), of_kind(put("atts"), "atts")})));
+  const Layout contents = read_layout(layout_).value();
+  ASSERT_EQ(contents.images.size(), 1U);
+  EXPECT_EQ(contents.images[0].digest, digest);
+  std::vector<std::string> tags;
+  for (const auto& attachment : contents.attachments) tags.push_back(attachment.second.name.tag);
+  EXPECT_THAT(tags, testing::UnorderedElementsAre(referrers_tag(digest) + ".sig", referrers_tag(digest) + ".att", ""));
+
+  ASSERT_TRUE(write_index(layout_, Tree::array({of_kind(put("sigs"), "sigs")})));
+  EXPECT_FALSE(read_layout(layout_));
+}
+
+TEST_F(LayoutIndexTest, OnlyAnEntryWithANameMayBeMissing) {
+  const Tree image = tagged(put("image"), "v1");
+  const Tree missing{{"digest", Digest::of("missing").str()}};
+  ASSERT_TRUE(write_index(layout_, Tree::array({image, tagged(missing, "v2")})));
+  EXPECT_EQ(read_layout(layout_).value().images.size(), 2U);
+  ASSERT_TRUE(write_index(layout_, Tree::array({image, missing})));
+  EXPECT_FALSE(read_layout(layout_)) << "it may have been a signature";
 }
 
 TEST_F(LayoutIndexTest, AnIndexMayBeLargerThanAManifest) {

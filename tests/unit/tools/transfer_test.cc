@@ -42,6 +42,22 @@ TEST(ChooseImage, TheOnlyImageNeedsNoName) {
   EXPECT_THAT(image_for(images, "x", "y", "v2"), HasSubstr("none is named v2"));
 }
 
+TEST(ChooseImage, ASignatureIsNotTakenForTheImage) {
+  EXPECT_THAT(image_for({{"A", "app", "sha256-00.sig"}}, "app", "v1"), HasSubstr("none is"));
+}
+
+TEST(ChooseImage, AHostMayBeLeftOut) {
+  const std::vector<ImageCandidate> images{{"A", "a.test:5000/team/app", "v1"},
+                                           {"B", "b.test/team/app", "v1"},
+                                           {"C", "b.test/other/app", "v1"},
+                                           {"D", whole_name("debian"), "12"}};
+  EXPECT_EQ(image_for(images, "site/a.test-5000/team/app", "v1"), "A");
+  EXPECT_EQ(image_for(images, "other/app", "v1"), "C");
+  EXPECT_THAT(image_for(images, "team/app", "v1"), HasSubstr("more than one"));
+  for (const char* selected : {"debian:12", "docker.io/library/debian"})
+    EXPECT_EQ(image_for(images, "x", "y", selected), "D");
+}
+
 class PushedSecretsTest : public testing::Test {
  protected:
   void write(const std::string& path, const std::string& text = "x") const {

@@ -1,0 +1,183 @@
+#include "tools/client/layout_pull.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "src/base/file.h"
+#include "storage/backend/listing_bounds.h"
+
+namespace kraken::client {
+namespace {
+
+namespace fs = std::filesystem;
+using json = nlohmann::ordered_json;
+
+constexpr std::size_t kAttachmentsMax = 10'000;
+constexpr backend::ListingBounds::Limits kAttachmentLimits{
+    .items = kAttachmentsMax, .bytes = 256 << 20, .idle_pages = 100};
+
+Result<json> entries_if_any(const fs::path& layout) {
+  if (std::error_code absent; !fs::exists(layout / "index.json", absent)) return json::array();
+  return read_index(layout);
+}
+
+/// Appends the digests of the manifests that it has written to `pulled`, unless they are there.
+Result<LayoutManifest> pull_image(const Transfer& blobs, const std::string& reference, std::vector<Digest>& pulled,
+                                  int depth = 0) {
+  if (depth > kIndexDepthMax) return fail(Code::kInvalidArgument, "indexes are nested too deep");
+  blobs.observer.step("the manifest");
+  KR_TRY(std::string body, blobs.registry.run(blobs.registry.get_manifest(reference)));
+  KR_TRY(LayoutManifest manifest, LayoutManifest::of(std::move(body)));
+  std::vector<artifact::File> files;
+  for (const Descriptor& part : manifest.parsed.references) {
+    if (part.is_child()) {
+      KR_CHECK(pull_image(blobs, part.digest.str(), pulled, depth + 1));
+    } else {
+      files.push_back({part.digest.hex(), part.digest, part.size});
+    }
+  }
+  KR_TRY(const UniqueFd lock, blobs.lock());
+  KR_TRY(Survey survey, blobs.survey(std::move(files)));
+  KR_CHECK(blobs.download(std::move(survey)));
+  KR_CHECK(file::replace(blobs.root / manifest.digest.hex(), manifest.body));
+  if (std::ranges::count(pulled, manifest.digest) == 0) pulled.push_back(manifest.digest);
+  return manifest;
+}
+
+json entry_for(const LayoutManifest& manifest, const LayoutName& name) {
+  json entry = manifest.descriptor();
+  if (name.repository.empty()) return entry;
+  json& annotations = entry["annotations"];
+  annotations[kNameKey] = name.repository + (name.tag.empty() ? "@" + manifest.digest.str() : ":" + name.tag);
+  annotations[kShortNameKey] = name.short_name;
+  if (!name.tag.empty()) annotations[kTagKey] = name.tag;
+  return entry;
+}
+
+net::Task<> get_page(Registry& registry, std::string path, std::string& body, std::string& link) {
+  KR_CO_TRY(auto response, co_await registry.send(registry.request(http::Method::kGet, path), "the referrers"));
+  KR_CO_TRY(body, co_await response.read_all(kManifestBytesMax));
+  link = response.headers.first("Link");
+  co_return Result<>();
+}
+
+/// Appends their digests to `found`.
+Result<> list_referrers(Registry& registry, const Digest& subject, std::vector<std::string>& found) {
+  backend::ListingBounds bounds(kAttachmentLimits);
+  for (std::string path = "referrers/" + subject.str(); !path.empty();) {
+    std::string body, link;
+    const std::uint64_t no_progress = 0;
+    KR_CHECK(registry.run(with_retries(no_progress, [&] { return get_page(registry, path, body, link); })));
+    const auto list = Manifest::parse(body, media_type::kOciIndex);
+    if (!list) return fail(Code::kProtocol, "the referrers: {}", list.error().detail);
+    for (const Descriptor& referrer : list->references) found.push_back(referrer.digest.str());
+    KR_CHECK(bounds.add_page(list->references.size(), body.size(), "of referrers"));
+    path = link.starts_with('<') ? link.substr(1, link.find('>') - 1) : "";
+  }
+  return {};
+}
+
+/// The digests of its referrers, and its tags by cosign's convention. It sets `doubt` if there may be more.
+std::vector<std::string> find_attachments(Registry& registry, const Digest& subject, std::optional<Error>& doubt) {
+  std::vector<std::string> found;
+  std::vector<std::string> suffixes{".sig", ".att", ".sbom"};
+  if (const auto listed = list_referrers(registry, subject, found); !listed) {
+    const Code code = listed.error().code;
+    const bool lacks_api = code == Code::kNotFound || code == Code::kInvalidArgument || code == Code::kUnsupported;
+    if (!lacks_api || !found.empty()) doubt = listed.error();
+    suffixes.emplace_back();
+  }
+  for (const std::string& suffix : suffixes) {
+    const std::string tag = referrers_tag(subject) + suffix;
+    auto head = registry.request(http::Method::kHead, "manifests/" + tag);
+    head.headers.set("Accept", backend::accepting_manifests().get("Accept").value());
+    const auto there = registry.run(registry.call(std::move(head), tag));
+    if (there) found.push_back(tag);
+    if (!there && there.error().code != Code::kNotFound) doubt = there.error();
+  }
+  return found;
+}
+
+/// Of `subjects`, and then of their attachments. Returns why some may be missing.
+std::optional<Error> pull_attachments(const Transfer& blobs, const LayoutName& name, std::vector<Digest> subjects,
+                                      json& entries) {
+  std::optional<Error> doubt;
+  for (std::size_t i = 0; i < subjects.size() && !(doubt && doubt->retryable()); ++i) {
+    if (subjects.size() > kAttachmentsMax)
+      return Error{Code::kTooLarge, fmt::format("it has more than {} of them", kAttachmentsMax)};
+    blobs.observer.step("the list of signatures");
+    for (const std::string& reference : find_attachments(blobs.registry, subjects[i], doubt)) {
+      const std::size_t known = subjects.size();
+      const auto one = pull_image(blobs, reference, subjects);
+      if (!one) return one.error();
+      if (!reference.contains(':')) {
+        entries.push_back(entry_for(*one, {name.repository, reference, name.short_name}));
+      } else if (subjects.size() > known) {
+        entries.push_back(entry_for(*one, {}));
+      }
+    }
+  }
+  return doubt;
+}
+
+/// A bare tag does not show that the entry is an earlier version of this image.
+Result<> refuse_replacing(Registry& registry, const fs::path& layout, const std::string& reference,
+                          const std::string& tag) {
+  KR_TRY(const json entries, entries_if_any(layout));
+  for (const json& entry : entries) {
+    const LayoutImage old = image_of(entry);
+    if (!old.name.repository.empty() || old.name.tag != tag) continue;
+    KR_TRY(const std::string manifest, registry.run(registry.get_manifest(reference)));
+    if (Digest::of(manifest) != old.digest)
+      return fail(
+          Code::kAlreadyExists,
+          "nothing was written, because {} has another tool's image with the tag {}; replace it with --overwrite",
+          layout.string(), tag);
+  }
+  return {};
+}
+
+bool replaces(const LayoutImage& newer, const LayoutImage& old) {
+  if (newer.name.tag != old.name.tag || (old.name.tag.empty() && newer.digest != old.digest)) return false;
+  const std::string& repository = old.name.repository;
+  return repository.empty() || repository == newer.name.repository || repository == newer.name.short_name;
+}
+
+/// The first of `added` is the image, whose name is `name`.
+Result<> add_entries(const fs::path& layout, const LayoutName& name, const json& added) {
+  KR_TRY(json before, entries_if_any(layout));
+  std::vector<LayoutImage> newer;
+  for (const json& entry : added) newer.push_back(image_of(entry));
+  json entries = json::array();
+  for (json& entry : before) {
+    const LayoutImage old = image_of(entry);
+    if (std::ranges::any_of(newer, [&](const LayoutImage& one) { return replaces(one, old); })) continue;
+    // Other tools select an image by this annotation alone.
+    if (!name.tag.empty() && old.name.tag == name.tag)
+      entry["annotations"][kTagKey] =
+          (old.name.short_name == name.short_name ? old.name.repository : old.name.short_name) + ":" + name.tag;
+    entries.push_back(std::move(entry));
+  }
+  entries.insert(entries.end(), added.begin(), added.end());
+  KR_CHECK(write_index(layout, entries));
+  return file::replace(layout / "oci-layout", "{\"imageLayoutVersion\": \"1.0.0\"}\n");
+}
+
+}  // namespace
+
+Result<Pulled> pull_layout(Transfer transfer, const std::string& reference, const LayoutName& name,
+                           LayoutPull options) {
+  const fs::path layout = std::exchange(transfer.root, transfer.root / kBlobDirectory);
+  if (!options.overwrites && !name.tag.empty())
+    KR_CHECK(refuse_replacing(transfer.registry, layout, reference, name.tag));
+  std::vector<Digest> manifests;
+  KR_TRY(const LayoutManifest top, pull_image(transfer, reference, manifests));
+  json added = json::array({entry_for(top, name)});
+  Pulled pulled{top.digest};
+  if (options.with_attachments) pulled.attachments = pull_attachments(transfer, name, std::move(manifests), added);
+  KR_TRY(const UniqueFd lock, transfer.lock());
+  KR_CHECK(add_entries(layout, name, added));
+  return pulled;
+}
+
+}  // namespace kraken::client
