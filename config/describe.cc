@@ -32,7 +32,10 @@ Schema& property_at(Schema& object, std::string_view key) {
   const std::size_t dot = key.find('.');
   Schema& property = object["properties"][std::string(key.substr(0, dot))];
   if (dot == std::string_view::npos) return property;
-  if (property.is_null()) property = closed_object();
+  if (property.is_null()) {
+    property = closed_object();
+    property["type"] = Schema::array({"object", "null"});
+  }
   return property_at(property, key.substr(dot + 1));
 }
 
@@ -65,8 +68,23 @@ Schema scalar_schema(const Shape& shape, const std::string& path) {
       schema["enum"] = shape.choices;
       return schema;
     default:
-      return schema;
+      return schema_of_type(Schema::array({"string", "number"}));  // The loader takes a number as its text.
   }
+}
+
+Schema variable_schema() {
+  Schema schema = schema_of_type("string");
+  schema["pattern"] = R"(\$\{.+\})";
+  return schema;
+}
+
+bool refuses_most_strings(Kind kind) {
+  return kind == Kind::kBoolean || kind == Kind::kInteger || kind == Kind::kPort || kind == Kind::kChoice;
+}
+
+Shape or_null(Shape shape) {
+  shape.takes_null = true;
+  return shape;
 }
 
 Schema default_of(Kind kind, const std::string& printed) {
@@ -89,7 +107,8 @@ class SchemaBuilder {
         of_key({.kind = Kind::kPath}, "", "Base configuration file that this file overrides.", "");
     const C defaults;
     for (const Option<C>& option : options)
-      property_at(root, option.path) = of_key(option.shape(), option.path, option.meaning, option.get(defaults).scalar);
+      property_at(root, option.path) =
+          of_key(or_null(option.shape()), option.path, option.meaning, option.get(defaults).scalar);
     if (!definitions_.empty()) root["$defs"] = definitions_;
     return root.dump(2) + "\n";
   }
@@ -106,6 +125,7 @@ class SchemaBuilder {
     if (shape.kind == Kind::kAny) return Schema::object();
     Schema forms = Schema::array();
     if (shape.kind != Kind::kNone) forms.push_back(scalar_schema(shape, path));
+    if (refuses_most_strings(shape.kind)) forms.push_back(variable_schema());
     if (shape.item) {
       Schema list = schema_of_type("array");
       list["items"] = of_value(*shape.item, path);
@@ -129,7 +149,8 @@ class SchemaBuilder {
     Schema object = closed_object();
     for (const Field& field : shape.keys()) {
       const Binding& binding = field.binding;
-      property_at(object, field.key) = of_key(binding.shape, fmt::format("{}.{}", path, field.key), field.help,
+      const Shape forms = shape.skips_null ? or_null(binding.shape) : binding.shape;
+      property_at(object, field.key) = of_key(forms, fmt::format("{}.{}", path, field.key), field.help,
                                               binding.is_set ? binding.printed.scalar : "");
       if (!binding.advice_if_missing.empty()) object["required"].push_back(std::string(field.key));
     }

@@ -56,6 +56,7 @@ struct Shape {
   std::function<Fields()> keys = {};            // The value may be a section. The call is late, because backends nest.
   std::string_view name = {};                   // A section with a name is described once, and referred to elsewhere.
   bool takes_null = false;                      // The key may have no value, even in a strict section.
+  bool skips_null = false;                      // The section is not strict, so each of its keys may have no value.
 };
 
 /// Collects the errors in one entry, each as "FILE:LINE: SUBJECT PREDICATE".
@@ -127,7 +128,7 @@ struct EntryType {
       T defaults;
       return describe_fields(type.declare(defaults));
     };
-    return {.keys = keys, .name = name};
+    return {.keys = keys, .name = name, .skips_null = strictness != Strictness::kStrict};
   }
   Tree print(T entry) const { return print_fields(declare(entry)); }
   /// Returns whether the entry is valid.

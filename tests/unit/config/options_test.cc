@@ -57,7 +57,7 @@ TEST(Options, TheReferencePageIsCurrent) {
 TEST(Options, TheSchemasNameEveryOption) {
   const auto schema = nlohmann::json::parse(node_schema());
   EXPECT_EQ(schema["properties"]["raft"]["properties"]["shards"]["default"], 128);
-  EXPECT_EQ(schema["properties"]["tls"]["properties"]["server"]["properties"]["disabled"]["type"], "boolean");
+  EXPECT_EQ(schema["properties"]["tls"]["properties"]["server"]["properties"]["disabled"]["anyOf"][0]["type"], "boolean");
   EXPECT_TRUE(nlohmann::json::parse(agent_schema())["properties"].contains("store"));
 }
 

@@ -40,6 +40,7 @@ bool has_type(const Json& form, const std::string& type) {
 bool form_accepts(const Json& form, const Json& value) {
   if (!has_type(form, type_of(value))) return false;
   if (value.is_object()) return form.at("additionalProperties").is_object();
+  if (form.contains("pattern")) return value.get<std::string>().contains("${");
   if (form.contains("enum")) return std::count(form.at("enum").begin(), form.at("enum").end(), value) > 0;
   if (!value.is_number()) return true;
   const auto number = value.get<std::int64_t>();
