@@ -25,6 +25,8 @@ def errors(value, schema):
 
 def closed(schema):
     """Also refuses undescribed fields, which the published schema allows for the sake of later releases."""
+    if isinstance(schema, list):
+        return [closed(one) for one in schema]
     if not isinstance(schema, dict):
         return schema
     return ({"additionalProperties": False} if "properties" in schema else {}) | {key: closed(value) for key, value in schema.items()}
@@ -37,6 +39,13 @@ def test_the_openapi_file_is_current(kraken, update):
     assert OPENAPI.read_text() == generated
 
 
+def test_generators_get_wide_integers_and_required_parameters():
+    text = OPENAPI.read_text()
+    assert text.count('"integer"') == text.count('"format": "int64"') > 0
+    parameters = json.loads(text)["paths"]["/rights/tokens"]["put"]["parameters"]
+    assert {one["name"] for one in parameters if one["required"]} == {"name", "may", "on"}
+
+
 @pytest.mark.cluster(agents=1)
 def test_every_operation_responds_as_described(cluster):
     document = json.loads(OPENAPI.read_text())
@@ -44,19 +53,22 @@ def test_every_operation_responds_as_described(cluster):
     operations = {one["operationId"]: (method.upper(), path, one) for path, methods in paths.items() for method, one in methods.items()}
     called = set()
 
+    def complete(schema):
+        return closed(schema) | {"components": {"schemas": closed(document["components"]["schemas"])}}
+
     def call(operation, body=None, /, **values):
         method, path, described = operations[operation]
         parameters = {one["name"]: one for one in described["parameters"]}
         assert {name for name, one in parameters.items() if one["required"]} <= set(values) <= set(parameters), operation
         query = urllib.parse.urlencode({name: value for name, value in values.items() if parameters[name]["in"] == "query"})
         if body is not None:
-            ((kind, content),) = described["requestBody"]["content"].items()
-            assert errors(body, closed(content["schema"])) == []
+            kind, content = next(iter(described["requestBody"]["content"].items()))
+            assert errors(body, complete(content["schema"])) == []
             body = (json.dumps(body) if kind == "application/json" else body).encode()
         port = int(described.get("servers", document["servers"])[0]["url"].rpartition(":")[2])
         response = request(method, cluster.nodes[0].host, port, f"{path.format(**values)}?{query}", body=body, tls=cluster.admin)
         assert str(response.status) in described["responses"], (operation, response)
-        assert errors(response.json(), closed(described["responses"][str(response.status)]["content"]["application/json"]["schema"])) == [], operation
+        assert errors(response.json(), complete(described["responses"][str(response.status)]["content"]["application/json"]["schema"])) == [], operation
         called.add(operation)
         return response.json()
 
@@ -104,5 +116,7 @@ def test_the_configuration_schema_accepts_the_manuals_examples_and_no_typo(krake
             assert not found or [] in found, (page.name, found)
             checked += bool(found)
     assert checked > 20
-    for typo in ("retention: [{tags: [{keep: {latest: 3}}]}]", "access: {issuers: [{scopes: [openid]}]}", "protect: [{tag: v.*}]"):
+    for valid in ("raft: {shards: '${SHARDS}'}", "gc:", "raft: {shards: }", "tls: {cas: ca.crt}", "node: {label: 7}"):
+        assert errors(yaml.safe_load(valid), schemas[0]) == [], valid
+    for typo in ("raft: {shards: many}", "retention: [{tags: [{keep: {latest: 3}}]}]", "access: {issuers: [{scopes: [openid]}]}", "protect: [{tag: v.*}]"):
         assert errors(yaml.safe_load(typo), schemas[0]), typo
