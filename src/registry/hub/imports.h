@@ -30,8 +30,8 @@ class Imports {
   virtual ~Imports() = default;
   /// Begins the import unless the cluster has the tag, and waits for about a second.
   virtual net::Task<Import> poll(ImportRequest request) = 0;
-  /// The hub's JSON about a commit, or with the tag `refs` about the repository's branches. A few minutes old at most,
-  /// unless the hub is down.
+  /// The hub's JSON about a commit, or with the tag `refs` about the repository's branches, or with kOverview about its
+  /// owner. A few minutes old at most, unless the hub is down.
   virtual net::Task<std::string> hub_description(QualifiedTag name) = 0;
   /// A range of at most kHeaderBytesMax, from the cluster or else the hub. Does not fetch the blob.
   virtual net::Task<Excerpt> excerpt(content::Permit permit, Digest digest, http::Range range) = 0;

@@ -6,6 +6,7 @@
 #include "src/base/hex.h"
 #include "src/base/number.h"
 #include "src/base/text.h"
+#include "src/core/artifact/hub_id.h"
 
 namespace kraken::hub {
 namespace {
@@ -51,11 +52,11 @@ Result<std::string> id_of(std::string_view repository) {
   for (const auto part : std::views::split(repository, '/'))
     id += (id.empty() ? "" : "/") + unescaped(std::string_view(part));
   if (is_id(id) && repository_of(id).value_or(Repository()).str() == repository) return id;
-  return fail(Code::kNotFound, "{} is not the name of a model or data set; check `strip_prefix`", repository);
+  return fail(Code::kNotFound, "{} is not the name of a model, data set or kernel; check `strip_prefix`", repository);
 }
 
 bool is_id(std::string_view text) {
-  if (text.starts_with("datasets/")) text.remove_prefix(text.find('/') + 1);
+  text.remove_prefix(artifact::hub_type_of(text).size());
   const auto is_allowed = [](char c) {
     return std::isalnum(static_cast<unsigned char>(c)) != 0 || std::string_view("._-/").contains(c);
   };

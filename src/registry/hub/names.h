@@ -11,7 +11,7 @@ Result<Repository> repository_of(std::string_view path);
 std::string image_name_of(const std::string& name);
 /// The reverse, in lower case, for a repository without its prefix. kNotFound if no ID has that name.
 Result<std::string> id_of(std::string_view repository);
-/// "name" or "owner/name", optionally after "datasets/".
+/// "name" or "owner/name", optionally after "datasets/" or "kernels/".
 bool is_id(std::string_view text);
 
 Result<TagName> tag_of(std::string_view revision);
@@ -19,6 +19,10 @@ Result<TagName> tag_of(std::string_view revision);
 Result<std::string> revision_of(const TagName& tag);
 /// 40 lower-case hexadecimal digits.
 bool is_commit(std::string_view text);
+
+/// An owner's overview is the description of the kernel OWNER/overview under this tag, so the rules for the owner's
+/// kernels apply to it.
+inline constexpr const char* kOverview = "overview";
 
 /// A large revision is imported in parts: its listing, and each file by its index in that.
 struct Part {

@@ -27,8 +27,21 @@ Request unsupported() {
   return request;
 }
 
+std::string name_below(Segments prefix, const std::string& rest) {
+  return prefix.empty() ? rest : joined(prefix) + "/" + rest;
+}
+
+/// The `kernels` package asks whether the hub trusts a kernel's publisher.
+Request owner_request(Segments prefix, const std::string& owner) {
+  Request request;
+  request.kind = Request::Kind::kOwner;
+  request.id = owner;
+  request.name = name_below(prefix, fmt::format("kernels/{}/{}", owner, kOverview));
+  return request;
+}
+
 /// `rest` is ID[/VERB[/REV[/DIR]]].
-Request api_request(Segments prefix, bool is_dataset, Segments rest) {
+Request api_request(Segments prefix, const std::string& type, Segments rest) {
   const auto is_verb = [&](std::size_t at) {
     if (at + 1 == rest.size()) return is_one_of(rest[at], {"refs", "auth-check"});
     return at < rest.size() && is_one_of(rest[at], {"revision", "tree", "paths-info"});
@@ -37,7 +50,7 @@ Request api_request(Segments prefix, bool is_dataset, Segments rest) {
   if (id_size == 0 || id_size > 2) return unsupported();
   Request request;
   request.id = joined(rest.first(id_size));
-  request.name = joined(prefix) + (prefix.empty() ? "" : "/") + (is_dataset ? "datasets/" : "") + request.id;
+  request.name = name_below(prefix, type == "models" ? request.id : type + "/" + request.id);
   if (id_size == rest.size()) return request;
   if (id_size + 1 == rest.size()) {
     request.kind = rest.back() == "refs" ? Request::Kind::kRefs : Request::Kind::kAuthCheck;
@@ -58,8 +71,10 @@ Request api_request(Segments prefix, bool is_dataset, Segments rest) {
 /// The first keyword decides, because a file's path may contain any of them.
 std::optional<Request> any_request(Segments all) {
   for (std::size_t at = 0; at + 1 < all.size(); ++at) {
-    if (all[at] == "api" && (all[at + 1] == "models" || all[at + 1] == "datasets"))
-      return api_request(all.first(at), all[at + 1] == "datasets", all.subspan(at + 2));
+    if (all[at] == "api" && is_one_of(all[at + 1], {"models", "datasets", "kernels"}))
+      return api_request(all.first(at), all[at + 1], all.subspan(at + 2));
+    if (all[at] == "api" && all[at + 1] == "organizations" && at + 4 == all.size() && all.back() == kOverview)
+      return owner_request(all.first(at), all[at + 2]);
     if (at < 2 || at + 2 == all.size() || !is_one_of(all[at], {"resolve", "raw"}) ||
         is_one_of(all[at + 1], {"resolve", "raw"}))
       continue;
@@ -75,7 +90,7 @@ std::optional<Request> any_request(Segments all) {
   }
   const auto is_other_api = [](const std::string& first, const std::string& second) {
     return first == "api" && is_one_of(second, {"whoami-v2", "spaces", "repos", "collections", "papers", "users",
-                                                "organizations", "kernels", "buckets", "jobs", "validate-yaml"});
+                                                "organizations", "buckets", "jobs", "validate-yaml"});
   };
   return std::ranges::adjacent_find(all, is_other_api) == all.end() ? std::nullopt : std::optional(unsupported());
 }

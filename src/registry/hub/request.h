@@ -8,7 +8,7 @@
 namespace kraken::hub {
 
 struct Request {
-  enum class Kind : std::uint8_t { kInfo, kTree, kPaths, kRefs, kAuthCheck, kFile, kRaw, kUnsupported };
+  enum class Kind : std::uint8_t { kInfo, kTree, kPaths, kRefs, kAuthCheck, kOwner, kFile, kRaw, kUnsupported };
   Kind kind = Kind::kInfo;
   std::string name;  // the repository as the client spelled it
   Repository repository;

@@ -19,8 +19,8 @@ constexpr Duration kDescriptionTimeout = std::chrono::seconds(4);
 net::Task<> serve_unsupported(http::Exchange& exchange) {
   return registry::send(exchange,
                         refusal(501, "",
-                                "Kraken serves only downloads of models and data sets; for search, history, accounts, "
-                                "Spaces and uploads, unset HF_ENDPOINT"));
+                                "Kraken serves only downloads of models, data sets and kernels; for search, history, "
+                                "accounts, Spaces and uploads, unset HF_ENDPOINT"));
 }
 
 http::Answer not_available(const Request& request, ImportState state) {
@@ -40,6 +40,7 @@ class View {
     const Request request = parse_request(exchange.request().path).value();
     const auto permit = content::Permit::for_request(exchange.request(), request.repository);
     if (!permit) co_return co_await registry::send(exchange, failure(permit.error()));
+    if (request.kind == Request::Kind::kOwner) co_return co_await serve_owner(exchange, request);
     const auto found = co_await find(exchange.request(), *permit, request);
     if (!found) co_return co_await registry::send(exchange, failure(found.error()));
     const bool is_auth_check = request.kind == Request::Kind::kAuthCheck;
@@ -56,6 +57,16 @@ class View {
  private:
   static bool is_for_file(const Request& request) {
     return request.kind == Request::Kind::kFile || request.kind == Request::Kind::kRaw;
+  }
+
+  /// Clients run a kernel's code on the strength of this, so only the hub's own word is passed on.
+  net::Task<> serve_owner(http::Exchange& exchange, const Request& request) {
+    const QualifiedTag name{request.repository, tag_of(kOverview).value()};
+    const auto described = co_await net::with_deadline(kDescriptionTimeout, deps_.imports->hub_description(name));
+    http::Answer answer{200, {{"Content-Type", "application/json"}}, described.value_or("{}")};
+    if (answer.body == "{}")
+      answer = refusal(503, "", "no hub has described the organization " + request.id + "; check its name, or retry");
+    co_return co_await registry::send(exchange, std::move(answer));
   }
 
   net::Task<Revisions::Found> find(const http::RequestHead& head, const content::Permit& permit, Request request) {
@@ -167,7 +178,7 @@ void add_routes(http::Router& router, Deps deps) {
   const auto view = std::make_shared<View>(std::move(deps));
   const http::Handler serve = [view](http::Exchange& exchange) { return view->serve(exchange); };
   using enum Request::Kind;
-  router.add(api::kModels.info, serve, parser_for({kInfo, kTree, kRefs, kAuthCheck}));
+  router.add(api::kModels.info, serve, parser_for({kInfo, kTree, kRefs, kAuthCheck, kOwner}));
   router.add(api::kModels.paths, serve, parser_for({kPaths}));
   router.add(api::kModels.file, serve, parser_for({kFile}));
   router.add(api::kModels.raw, serve, parser_for({kRaw}));

@@ -4,6 +4,7 @@
 
 #include "src/base/json.h"
 #include "src/base/text.h"
+#include "src/core/artifact/hub_id.h"
 #include "src/core/json_text.h"
 #include "storage/backend/http_service.h"
 #include "storage/backend/listing_bounds.h"
@@ -17,9 +18,10 @@ constexpr JsonLimits kHubJsonLimits{.bytes = 64 << 20, .depth = 64, .skipped = k
 /// Directories are entries too. The bytes are those of the files' paths and hashes.
 constexpr ListingBounds::Limits kTreeLimits{.items = 2'000'000, .bytes = 128 << 20, .idle_pages = 1000};
 constexpr std::chrono::minutes kRedirectTtl{10};
-constexpr std::string_view kDatasets = "datasets/";
 
-std::string api_path(const std::string& id) { return (id.starts_with(kDatasets) ? "/api/" : "/api/models/") + id; }
+std::string api_path(const std::string& id) {
+  return (artifact::hub_type_of(id).empty() ? "/api/models/" : "/api/") + id;
+}
 
 std::string file_target(const HubRevision& revision, std::string_view path) {
   std::string target = fmt::format("/{}/resolve/{}", revision.id, revision.commit);
@@ -130,14 +132,24 @@ net::Task<std::optional<HubRevision>> HubClient::find(std::string id, std::strin
   KR_CO_TRY(response, std::move(granted));
   KR_CO_TRY(const auto info, co_await read_hub_json(response, files_));
   if (const std::string current = text_at(info, "id"); !current.empty())
-    id = std::string(id.starts_with(kDatasets) ? kDatasets : "") + current;
+    id = std::string(artifact::hub_type_of(id)) + current;
   co_return HubRevision{std::move(id), text_at(info, "sha"), !response.headers.has("Kraken-Stale")};
 }
 
-net::Task<std::string> HubClient::describe(HubRevision revision) {
+net::Task<std::string> HubClient::describe(const HubRevision& revision) {
   const std::string subject = revision.commit.empty() ? "/refs?include_prs=1" : "/revision/" + revision.commit;
-  KR_CO_TRY(auto response, co_await get(api_path(revision.id) + subject));
-  KR_CO_TRY(response, co_await accept(std::move(response), revision.id));
+  return read_description(api_path(revision.id) + subject, revision.id);
+}
+
+net::Task<std::string> HubClient::describe_owner(std::string_view id) {
+  id.remove_prefix(artifact::hub_type_of(id).size());
+  const std::string owner(id.substr(0, id.find('/')));
+  return read_description("/api/organizations/" + owner + "/overview", owner);
+}
+
+net::Task<std::string> HubClient::read_description(std::string target, std::string name) {
+  KR_CO_TRY(auto response, co_await get(std::move(target)));
+  KR_CO_TRY(response, co_await accept(std::move(response), std::move(name)));
   KR_CO_TRY(const auto description, co_await read_hub_json(response, files_));
   if (!description.is_object()) co_return fail(Code::kProtocol, "the hub returned an invalid description");
   co_return description.dump();

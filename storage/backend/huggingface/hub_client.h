@@ -11,7 +11,7 @@
 namespace kraken::backend {
 
 struct HubRevision {
-  std::string id;  // "owner/name", "name", or either after "datasets/"
+  std::string id;  // "owner/name", "name", or either after "datasets/" or "kernels/"
   std::string commit;
   bool is_confirmed = true;  // false: the hub is another Kraken cluster, which warns that this may be old
 };
@@ -43,7 +43,9 @@ class HubClient {
   /// With the repository's current ID. Neither field is validated. None: the repository lacks the revision.
   net::Task<std::optional<HubRevision>> find(std::string id, std::string revision);
   /// The JSON about a commit, without its files; or about the branches and tags, if `revision` has no commit.
-  net::Task<std::string> describe(HubRevision revision);
+  net::Task<std::string> describe(const HubRevision& revision);
+  /// The JSON about the organization that owns a repository.
+  net::Task<std::string> describe_owner(std::string_view id);
   /// Ends early once it has more than `count_max`.
   net::Task<std::vector<HubFile>> list(HubRevision revision, std::size_t count_max);
   /// Begins at the hub every time, because the CDN's signed URLs expire. `range` is a Range header, or empty.
@@ -57,6 +59,7 @@ class HubClient {
   net::Task<> check_token();
 
  private:
+  net::Task<std::string> read_description(std::string target, std::string name);
   http::ClientRequest request_for(std::string target) const;
   /// Fails if the hub refuses the token or the rate.
   net::Task<http::ClientResponse> send(http::ClientRequest request);

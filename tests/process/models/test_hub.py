@@ -66,6 +66,14 @@ def test_the_next_download_gets_a_branch_that_has_moved(site: Site) -> None:
     assert answer.body == b"new" and answer.headers["Warning"]
 
 
+def test_a_kernel_and_the_hubs_word_on_its_publisher(site: Site) -> None:
+    commit, agent = site.hub.publish("kernels/acme/activation", {"build/ops.py": b"kernel"}, "v1"), site.agents[0]
+    assert agent.registry("GET", "/hf/api/kernels/acme/activation/revision/v1").json()["sha"] == commit
+    assert agent.registry("GET", f"/hf/kernels/acme/activation/resolve/{commit}/build/ops.py").body == b"kernel"
+    assert agent.registry("GET", "/hf/api/organizations/acme/overview").json()["trustedKernelPublisher"] is True
+    assert agent.registry("GET", "/hf/api/organizations/stranger/overview").status == 503
+
+
 def test_a_dropped_model_is_imported_again(site: Site) -> None:
     files = model(21, 200_000)
     commit = site.hub.publish("acme/dropped", files)

@@ -123,6 +123,8 @@ class Hub:
     def _route(self, exchange: http.server.BaseHTTPRequestHandler, token: str) -> Response | None:
         url = urlsplit(exchange.path)
         found = re.fullmatch(r"(?:/api/models|/api)?/(.+?)/(revision|tree|resolve)/([^/]+)/?(.*)", url.path)
+        if url.path == "/api/organizations/acme/overview":
+            return 200, {}, b'{"name": "acme", "trustedKernelPublisher": true}'
         if not found:
             return 404, {}, b""
         name, verb, revision, path = map(unquote, found.groups())
@@ -135,7 +137,7 @@ class Hub:
         if commit is None:
             return 404, {"X-Error-Code": "RevisionNotFound"}, b""
         if verb == "revision":
-            info = {"id": name.removeprefix("datasets/"), "sha": commit, "pipeline_tag": "fill-mask", "likes": 7}
+            info = {"id": name.removeprefix("datasets/").removeprefix("kernels/"), "sha": commit, "pipeline_tag": "fill-mask", "likes": 7}
             return 200, self.revision_headers.get(name, {}), json.dumps(info).encode()
         if verb == "tree":
             first = int(parse_qs(url.query).get("cursor", ["0"])[0])

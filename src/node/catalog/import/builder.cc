@@ -4,6 +4,7 @@
 
 #include "src/base/integrity.h"
 #include "src/base/log.h"
+#include "src/core/artifact/hub_id.h"
 #include "src/net/parallel.h"
 #include "src/node/blobs/receiving/uploads.h"
 #include "src/node/catalog/catalog.h"
@@ -65,7 +66,7 @@ net::Task<Digest> Builder::build(backend::HubClient& hub, QualifiedTag name, art
     KR_CO_CHECK(co_await store(job.repository, digest, text));
     content.files = {{"files.txt", digest, text.size()}};
   }
-  const bool is_model = content.hub_part.empty() && !content.hub_id.starts_with("datasets/");
+  const bool is_model = content.hub_part.empty() && artifact::hub_type_of(content.hub_id).empty();
   const auto pack = [&] { return artifact::pack(content, is_model ? content.hub_id : ""); };
   KR_CO_CHECK(co_await pool_.run(pack));  // the limits, before any file is fetched
 

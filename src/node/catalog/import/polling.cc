@@ -127,7 +127,9 @@ net::Task<std::string> Importer::hub_description(QualifiedTag name) {
   backend::HubClient* const hub = hub_for(name);
   if (hub == nullptr) co_return fail(Code::kNotFound, "{} is not from a hub", name.str());
   KR_CO_TRY(const std::string id, co_await spelled_id(*hub, name.repository));
-  auto read = net::with_deadline(3s, hub->describe({id, is_commit(name.tag.str()) ? name.tag.str() : ""}));
+  const std::string& tag = name.tag.str();
+  auto read = net::with_deadline(
+      3s, tag == kOverview ? hub->describe_owner(id) : hub->describe({id, is_commit(tag) ? tag : ""}));
   co_return co_await descriptions_.get(Digest::of(name.str()).hex(), std::move(read));
 }
 

@@ -8,7 +8,7 @@ namespace kraken::hub {
 namespace {
 
 TEST(HubNames, EscapingIsReversible) {
-  for (const char* id : {"gpt2", "a/b.c", "a_-_b/_c", "datasets/a/b_"})
+  for (const char* id : {"gpt2", "a/b.c", "a_-_b/_c", "datasets/a/b_", "kernels/a/b"})
     EXPECT_EQ(id_of(repository_of(id)->str()).value(), id);
   for (const char* revision : {"main", "V1.0", "refs/pr/1", "x--61"})
     EXPECT_EQ(revision_of(*tag_of(revision)).value(), revision);
@@ -27,6 +27,8 @@ TEST(HubRequests, TheFirstKeywordDecides) {
       {"/hf/api/models/a/tree", "hf/a/tree main "},
       {"/hf/api/models/gpt2/tree/v1/x%2Fy", "hf/gpt2 v1 x/y"},
       {"/p/q/api/datasets/a/b/revision/refs%2Fpr%2F1", "p/q/datasets/a/b refs/pr/1 "},
+      {"/hf/api/kernels/a/b/tree/v1/build", "hf/kernels/a/b v1 build"},
+      {"/hf/api/organizations/Acme/overview", "hf/kernels/acme/overview main "},
       {"/api/models/a/b/tree/main/resolve/x/y", "a/b main resolve/x/y"},
       {"/hf/a/resolve/resolve/main/api/models/100%2525", "hf/a/resolve main api/models/100%25"},
   };
