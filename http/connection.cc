@@ -671,6 +671,7 @@ void Connection::begin_answer(int status, Headers& headers, Framing framing, std
     if (!is_framing_header(line.name)) append_header(out, line.name, line.value);
   }
   if (status == 429 || refused_ || (status >= 500 && queue_.is_overloaded())) append_header(out, kBusyHeader, "1");
+  if (head_.mirror == Operation::Mirror::kUpstream && !head_.registry.empty()) append_header(out, "OCI-Namespace", head_.registry);
   if (!headers.has("Date")) append_header(out, "Date", http_date());
   if (framing == Framing::kLength) {
     out += "Content-Length: ";

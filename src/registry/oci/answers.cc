@@ -11,7 +11,18 @@ namespace kraken::registry {
 
 namespace {
 
-constexpr const char* kBackendWarning = "110 kraken \"stale: the backend of this repository has not confirmed this\"";
+/// Agents recognise a backend's staleness by this text.
+constexpr std::string_view kBackendStale = "stale: the backend of this repository has not confirmed this";
+
+std::string stale_text(const Staleness& stale) {
+  if (stale.is_backends) return std::string(kBackendStale);
+  if (!stale.age)
+    return stale.remembered ? "stale: remembered by this agent since an unknown time"
+                            : "stale: the replica has had no contact with a leader since it started";
+  const double seconds = in_seconds(*stale.age);
+  return stale.remembered ? fmt::format("stale: the cluster is unreachable, last confirmed to this agent {:.3f} s ago", seconds)
+                          : fmt::format("stale: the replica was up to date {:.3f} s ago", seconds);
+}
 
 std::string_view code_of(const Error& error, ErrorNames names) {
   switch (error.code) {
@@ -115,23 +126,16 @@ net::Task<> send(http::Exchange& exchange, http::Answer answer) {
 }
 
 void add_stale_headers(http::Headers& headers, const Staleness& stale) {
-  if (stale.is_backends) {
-    headers.add("Kraken-Stale", stale.age ? fmt::format("age={:.3f}, index=0", in_seconds(*stale.age)) : "age=unknown, index=0");
-    headers.add("Warning", kBackendWarning);
-    return;
-  }
-  if (!stale.age) {
-    headers.add("Kraken-Stale", fmt::format("age=unknown, index={}", stale.index));
-    headers.add("Warning", stale.remembered ? "110 kraken \"stale: remembered by this agent since an unknown time\""
-                                            : "110 kraken \"stale: the replica has had no contact with a leader since it started\"");
-    return;
-  }
-  const double seconds = std::chrono::duration<double>(*stale.age).count();
-  headers.add("Kraken-Stale", fmt::format("age={:.3f}, index={}", seconds, stale.index));
-  headers.add("Age", std::to_string(std::chrono::duration_cast<std::chrono::seconds>(*stale.age).count()));
-  headers.add("Warning", stale.remembered
-                             ? fmt::format("110 kraken \"stale: the cluster is unreachable, last confirmed to this agent {:.3f} s ago\"", seconds)
-                             : fmt::format("110 kraken \"stale: the replica was up to date {:.3f} s ago\"", seconds));
+  const std::string age = stale.age ? fmt::format("{:.3f}", in_seconds(*stale.age)) : "unknown";
+  headers.add("Kraken-Stale", fmt::format("age={}, index={}", age, stale.is_backends ? 0 : stale.index));
+  if (stale.age && !stale.is_backends)
+    headers.add("Age", std::to_string(std::chrono::duration_cast<std::chrono::seconds>(*stale.age).count()));
+  headers.add("Warning", warning_of(stale_text(stale)));
+}
+
+void add_stale_headers_for_agent(http::Headers& headers, const Staleness& stale) {
+  add_stale_headers(headers, stale);
+  if (stale.is_backends) headers.set("Warning", fmt::format("110 kraken \"{}\"", kBackendStale));
 }
 
 void add_staleness(std::optional<Staleness>& all, const std::optional<Staleness>& part) {
@@ -149,7 +153,7 @@ std::optional<Staleness> stale_headers(const http::Headers& headers) {
   const std::string_view age = text.substr(0, cut);
   const auto index = parse_number<std::uint64_t>(text.substr(cut + kIndex.size()));
   Staleness stale;
-  stale.is_backends = headers.first("Warning") == kBackendWarning;
+  stale.is_backends = headers.first("Warning").contains(kBackendStale);
   if (!index) return std::nullopt;
   stale.index = *index;
   if (age == "unknown") return stale;
@@ -168,9 +172,11 @@ Result<bool> stale_asked(const http::RequestHead& request) {
 }
 
 std::string warning_of(std::string_view text) {
-  std::string quoted(text);
+  constexpr std::size_t kBytesMax = 2000;  // The specification allows 4096 for all warnings of a response.
+  std::string quoted(text.substr(0, kBytesMax));
   std::ranges::replace(quoted, '"', '\'');
-  return "299 kraken \"" + quoted + "\"";
+  std::ranges::replace(quoted, '\\', '/');
+  return "299 - \"" + quoted + "\"";
 }
 
 }  // namespace kraken::registry

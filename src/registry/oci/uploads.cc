@@ -129,13 +129,17 @@ net::Task<> Handlers::start_upload(http::Exchange& exchange, Repository reposito
     if (mounted && *mounted) co_return co_await exchange.reply(201, created_headers(repository, *name), "");
     // Whatever kept it from being mounted: the client may always upload instead.
   }
+  bool is_sha512 = algorithm == "sha512";
   if (const auto text = request.query("digest"); text) {
     auto digest = parse_digest(*text, refusal);
     if (!digest) co_return co_await send(exchange, std::move(refusal));
-    co_return co_await push_in_one(exchange, repository, *std::move(digest));
+    is_sha512 = digest->is_sha512();
+    // Ollama announces the digest of the blob that it will send in a session.
+    if (request.has_body() || *digest == (is_sha512 ? DigestName::sha512_of("") : DigestName(Digest::of(""))))
+      co_return co_await push_in_one(exchange, repository, *std::move(digest));
   }
 
-  auto starting = algorithm == "sha512" ? interfaces_.writer->start_sha512(repository, exchange.request().subject.name) : interfaces_.writer->start(repository, exchange.request().subject.name);
+  auto starting = is_sha512 ? interfaces_.writer->start_sha512(repository, exchange.request().subject.name) : interfaces_.writer->start(repository, exchange.request().subject.name);
   const auto id = co_await std::move(starting);
   if (!id) co_return co_await not_started(exchange, id.error());
   co_return co_await exchange.reply(202, upload_headers(exchange.request(), repository, *id, 0), "");

@@ -31,7 +31,7 @@ def within(seconds, what):
 
 def dated(answer):
     """The answer, which says that it may be old."""
-    assert answer.status == 200 and answer.headers["Kraken-Stale"] and answer.headers["Warning"].startswith("110 "), (answer, dict(answer.headers))
+    assert answer.status == 200 and answer.headers["Kraken-Stale"] and answer.headers["Warning"].startswith('299 - "stale'), (answer, dict(answer.headers))
     return answer
 
 

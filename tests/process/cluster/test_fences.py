@@ -35,7 +35,7 @@ def quantile(values, share):
 def age_of(answer):
     found = re.fullmatch(r"age=([0-9.]+), index=([0-9]+)", answer.headers["Kraken-Stale"])
     assert found, dict(answer.headers)
-    assert int(answer.headers["Age"]) == int(float(found[1])) and answer.headers["Warning"].startswith("110 "), dict(answer.headers)
+    assert int(answer.headers["Age"]) == int(float(found[1])) and answer.headers["Warning"].startswith('299 - "stale'), dict(answer.headers)
     return float(found[1])
 
 

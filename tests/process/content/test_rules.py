@@ -144,7 +144,7 @@ def test_ns_selects_the_upstream_on_nodes_and_agents(kraken: str) -> None:
         site.agents[0].start()
         wait_for(lambda: site.agents[0].log_text().count("agent.started") == 2, 30, "the agent listens")
         answer = client.request("GET", f"manifests/{two.name}?ns=second.example")
-        assert answer.body == two.body, answer
+        assert answer.body == two.body and answer.headers["OCI-Namespace"] == "second.example", answer
         assert client.resolve("v1?ns=second.example") == 503
 
 

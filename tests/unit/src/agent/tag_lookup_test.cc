@@ -36,7 +36,7 @@ TEST(TagLookup, ATagThatWasServedIsServedWhileNoNodeAnswersAlsoAfterARestart) {
     EXPECT_EQ(got.status, 200);
     EXPECT_EQ(got.body, kManifest);
     EXPECT_TRUE(got.headers.has("Age") && got.headers.has("Kraken-Stale"));
-    EXPECT_EQ(got.headers.first("Warning").substr(0, 4), "110 ");
+    EXPECT_EQ(got.headers.first("Warning").substr(0, 13), "299 - \"stale:");
   }
   Lenient agent(cluster, folder.path());
   EXPECT_EQ(agent.registry(kHead, kPath).headers.get("Docker-Content-Digest"), digest.str());

@@ -65,7 +65,7 @@ TEST_F(ManifestHandlers, AStaleReadSaysHowStaleItIs) {
   EXPECT_EQ(stale.body, kManifest);
   EXPECT_EQ(stale.header("Kraken-Stale"), "age=61.234, index=77");
   EXPECT_EQ(stale.header("Age"), "61");
-  EXPECT_EQ(stale.header("Warning").substr(0, 3), "110");
+  EXPECT_EQ(stale.header("Warning"), "299 - \"stale: the replica was up to date 61.234 s ago\"");
   EXPECT_EQ(http_->get("/v2/test/alpine/manifests/v2?stale=true").status, 503) << "a replica that lacks it proves nothing";
   EXPECT_EQ(http_->get("/v2/test/alpine/manifests/v1?stale=maybe").status, 400);
   manifests_.stale = {.age = std::nullopt, .index = 77};
@@ -75,6 +75,16 @@ TEST_F(ManifestHandlers, AStaleReadSaysHowStaleItIs) {
   // What a digest names cannot be stale.
   manifests_.fails.reset();
   EXPECT_EQ(http_->get("/v2/test/alpine/manifests/" + content.digest.str() + "?stale=true").header("Kraken-Stale"), "");
+}
+
+TEST(StaleHeaders, AgentsOfBothReleasesRecogniseABackends) {
+  http::Headers for_client, for_agent;
+  add_stale_headers(for_client, Staleness::of_backend({}));
+  add_stale_headers_for_agent(for_agent, Staleness::of_backend({}));
+  EXPECT_TRUE(for_client.first("Warning").starts_with("299 - "));
+  EXPECT_EQ(for_agent.first("Warning"), "110 kraken \"stale: the backend of this repository has not confirmed this\"");
+  EXPECT_TRUE(stale_headers(for_client).value().is_backends && stale_headers(for_agent).value().is_backends);
+  EXPECT_TRUE(warning_of(kUnconfirmedAbsence).contains(" kraken "));
 }
 
 TEST(StaleHeaders, AreReadBackOrNotAtAll) {

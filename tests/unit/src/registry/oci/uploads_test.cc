@@ -27,6 +27,14 @@ TEST_F(Uploads, InOnePost) {
   EXPECT_EQ(http_->get(reply.header("Location")).body, content);
 }
 
+TEST_F(Uploads, ADigestWithoutABodyStartsASession) {
+  const std::string query = "?digest=" + Digest::of("tensor").str();
+  const auto begun = http_->post("/v2/a/blobs/uploads/" + query);
+  ASSERT_EQ(begun.status, 202);
+  EXPECT_EQ(http_->put(begun.header("Location") + query, "tensor").status, 201);
+  EXPECT_EQ(http_->post("/v2/a/blobs/uploads/?digest=" + Digest::of("").str()).status, 201) << "the empty blob is whole";
+}
+
 TEST_F(Uploads, InOnePut) {
   const std::string content = "the whole blob";
   const auto digest = Digest::of(content);
