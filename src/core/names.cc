@@ -83,6 +83,13 @@ Result<QualifiedTag> QualifiedTag::parse(std::string_view text) {
   return QualifiedTag{.repository = std::move(repository), .tag = std::move(tag)};
 }
 
+std::string without_pinned_tag(std::string_view image) {
+  const std::size_t at = image.find('@'), colon = image.rfind(':', at);
+  if (at == std::string_view::npos || colon == std::string_view::npos || !TagName::parse(image.substr(colon + 1, at - colon - 1)))
+    return std::string(image);
+  return std::string(image.substr(0, colon)).append(image.substr(at));
+}
+
 Result<Namespace> Namespace::parse(std::string_view text) {
   const bool printable = std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~' && c != '\\'; });
   const bool climbs = text == ".." || text.starts_with("../") || text.ends_with("/..") || text.find("/../") != std::string_view::npos;

@@ -48,6 +48,9 @@ struct QualifiedTag {
   friend auto operator<=>(const QualifiedTag&, const QualifiedTag&) = default;
 };
 
+/// NAME:TAG@DIGEST means NAME@DIGEST, as it does to a container runtime. Returns any other text as it is.
+std::string without_pinned_tag(std::string_view image);
+
 /// Kraken's own APIs name a namespace freely ("test/alpine", "library/x:v1"); it is printable ASCII, 1 to 255 characters,
 /// without '..' components, backslashes and NUL. It only selects a backend, it never becomes a path.
 class Namespace {

@@ -36,7 +36,8 @@ struct ResolvedImage {
   std::set<std::pair<std::uint64_t, std::string>, std::greater<>> blobs;  // size and digest prefix, of all platforms
 };
 
-Result<ResolvedImage> resolve_image(Caller& caller, const Target& registry, const std::string& name) {
+Result<ResolvedImage> resolve_image(Caller& caller, const Target& registry, const std::string& written) {
+  const std::string name = without_pinned_tag(written);
   const std::size_t mark = name.contains('@') ? name.find('@') : name.rfind(':');
   const std::string repository = name.substr(0, mark);
   if (!Repository::parse(repository))

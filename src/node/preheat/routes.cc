@@ -90,6 +90,7 @@ struct PushEvent {
 
 net::Task<Job> start_job(Service& service, const RequestHead& head, api::PreheatRequest request,
                          std::optional<PushEvent> event = std::nullopt) {
+  request.image = without_pinned_tag(request.image);
   KR_CO_TRY(const auto repository, Repository::parse(request.image.substr(0, request.image.find_first_of(":@"))));
   const std::string reference =
       request.image.size() > repository.str().size() ? request.image.substr(repository.str().size() + 1) : "latest";

@@ -42,6 +42,12 @@ TEST(Namespace, RefusesClimbingAndUnprintable) {
   }
 }
 
+TEST(PinnedImages, LoseOnlyTheirTag) {
+  EXPECT_EQ(without_pinned_tag("host:5000/app:v1@sha256:ab"), "host:5000/app@sha256:ab");
+  for (const char* image : {"app", "app:v1", "app@sha256:ab", "host:5000/app@sha256:ab", "app:@sha256:ab", "app:a b@sha256:ab", "@", ""})
+    EXPECT_EQ(without_pinned_tag(image), image);
+}
+
 TEST(UploadId, NamesTheNodeThatHoldsTheSession) {
   const UploadId id = UploadId::make("origin1", std::string(12, '\xff'));
   EXPECT_TRUE(id.belongs_to("origin1"));

@@ -73,7 +73,7 @@ net::Task<api::DeletedTags> show_deleted(const Deps& deps, const http::RequestHe
 }
 
 net::Task<api::Undeleted> undelete(const Deps& deps, const http::RequestHead& head, api::ByName request) {
-  const std::string& name = request.name;
+  const std::string name = without_pinned_tag(request.name);
   const std::size_t end = name.find_first_of(":@");
   KR_CO_TRY(Repository repository, administered(head, name.substr(0, end)));
   std::variant<TagName, Digest> what;
