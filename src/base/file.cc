@@ -71,8 +71,9 @@ Result<> sync(int fd) {
 
 Result<> sync_folder(const std::filesystem::path& folder) {
   KR_TRY(const UniqueFd fd, open(folder, O_RDONLY | O_DIRECTORY));
-  if (::fsync(fd.get()) != 0) return fail_errno(errno, fmt::format("fsync {}", folder.string()));
-  return {};
+  // SMB and some FUSE file systems have no such operation: their server makes each change of a name.
+  if (::fsync(fd.get()) == 0 || errno == EINVAL || errno == ENOTSUP || errno == ENOSYS) return {};
+  return fail_errno(errno, fmt::format("fsync {}", folder.string()));
 }
 
 Result<std::string> read_all(const std::filesystem::path& path, std::uint64_t bytes_max) {

@@ -17,17 +17,6 @@ namespace fs = std::filesystem;
 
 constexpr std::uint64_t kChunkBytes = 1 << 20;
 
-Result<> set_executable(int fd, bool is_executable) {
-  struct stat status{};
-  if (::fstat(fd, &status) != 0) return fail_errno(errno, "stat");
-  if (((status.st_mode & S_IXUSR) != 0) == is_executable) return {};
-  const mode_t plain = status.st_mode & 0666;
-  // Some file systems show every file as executable.
-  if (::fchmod(fd, is_executable ? plain | (plain & 0444) >> 2 : plain) != 0 && is_executable)
-    return fail_errno(errno, "chmod");
-  return {};
-}
-
 class FileDownload {
  public:
   FileDownload(const Transfer& transfer, const artifact::File& file, Present found)
@@ -54,7 +43,19 @@ class FileDownload {
  private:
   Result<> keep() const {
     KR_TRY(const UniqueFd fd, file::open(path_, O_RDONLY | O_NOFOLLOW | O_NONBLOCK));
-    return set_executable(fd.get(), file_.is_executable);
+    return set_mode(fd.get());
+  }
+
+  Result<> set_mode(int fd) const {
+    struct stat status{};
+    if (::fstat(fd, &status) != 0) return fail_errno(errno, "stat");
+    if (((status.st_mode & S_IXUSR) != 0) == file_.is_executable) return {};
+    const mode_t plain = status.st_mode & 0666;
+    // On a network share, the options of the mount may decide the mode of every file.
+    if (::fchmod(fd, file_.is_executable ? plain | (plain & 0444) >> 2 : plain) == 0 || !file_.is_executable) return {};
+    if (errno != EPERM && errno != EACCES && errno != ENOTSUP && errno != ENOSYS) return fail_errno(errno, "chmod");
+    transfer_.observer.note(file_.path + " is not executable: the file system does not let this user change its mode");
+    return {};
   }
 
   Result<> open_partial(int flags) {
@@ -103,10 +104,11 @@ class FileDownload {
     return {};
   }
 
-  Result<> publish() const {
-    KR_CHECK(set_executable(fd_.get(), file_.is_executable));
+  Result<> publish() {
+    KR_CHECK(set_mode(fd_.get()));
     mark_as_pulled(fd_.get(), transfer_.registry.repository(), file_);
     KR_CHECK(file::sync(fd_.get()));
+    fd_.reset();  // An SMB server may refuse to rename an open file.
     if (found_ != Present::kForeign && present_at(transfer_, file_) == Present::kForeign)
       return fail(Code::kAlreadyExists, "it was written by someone else during the pull, and is kept");
     KR_CHECK(file::make_folders(path_.parent_path()));

@@ -133,6 +133,7 @@ TEST(File, ReplaceLeavesTheOldContentOrTheNew) {
   ASSERT_TRUE(file::replace(path, "one"));
   ASSERT_TRUE(file::replace(path, "two"));
   EXPECT_EQ(file::read_all(path, 100).value(), "two");
+  EXPECT_TRUE(file::sync_folder("/proc")) << "like an SMB share, it has no fsync for directories";
   EXPECT_EQ(file::read_all(path, 2).error().code, Code::kTooLarge);
   EXPECT_EQ(file::read_all(folder / "absent", 2).error().code, Code::kNotFound);
   std::filesystem::remove_all(folder);
