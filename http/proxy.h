@@ -1,6 +1,6 @@
 #pragma once
 // Forward proxies for traffic that leaves the cluster, from HTTPS_PROXY, HTTP_PROXY and NO_PROXY as Go reads them.
-// Loopback and link-local hosts are always dialled directly. Threads: any; constant.
+// Loopback and link-local hosts are always dialled directly. Threads: any; constant once shared.
 
 #include <memory>
 #include <optional>
@@ -26,6 +26,8 @@ class Proxies {
 
   /// None: dial directly. kDenied: the variable is invalid, and the request must not bypass it.
   Result<std::optional<Proxy>> route(bool is_https, std::string_view host, std::uint16_t port) const;
+  /// Adds an entry to NO_PROXY.
+  void exempt(std::string entry);
 
  private:
   /// An entry of NO_PROXY.
@@ -34,7 +36,6 @@ class Proxies {
     std::string suffix = {};  // of further names
     std::uint16_t port = 0;   // 0: any
   };
-  void exempt(std::string entry);
 
   Result<std::optional<Proxy>> http_;
   Result<std::optional<Proxy>> https_;

@@ -169,7 +169,7 @@ Result<Target> find_asked(Caller& caller, const std::string& host, ServerKind as
   if (places.size() == 1 && notes.empty()) return places.front();
   std::string tried;
   for (const Target& place : places) {
-    const auto answers = caller.accepts(place, kPatience);
+    const auto answers = caller.reaches(place, kPatience);
     if (answers) return place;
     tried += fmt::format("{}{}", tried.empty() ? "" : "; ", answers.error().detail);
   }

@@ -3,12 +3,15 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <tuple>
 #include <vector>
 
 #include "config/host.h"
 #include "src/api/registry.h"
 #include "src/net/dial.h"
+#include "src/net/resolver.h"
 #include "tools/access/sso.h"
+#include "tools/client/proxies.h"
 
 namespace kraken::tools {
 namespace {
@@ -52,14 +55,22 @@ void Caller::use(client::Scheme scheme) {
   tls_.clear();
 }
 
-Result<Reply> Caller::send(http::ClientRequest request, const std::function<net::Task<Reply>(http::ClientRequest)>& how) {
-  if (request.tls) return net::block_on(loop_.executor(), how(std::move(request)));
+bool Caller::is_proxied(const Target& target) {
+  const auto [known, is_new] = proxied_.try_emplace(config::host_with_port(target.host, target.port));
+  if (is_new) known->second = client::needs_proxy(target);
+  return known->second;
+}
+
+Result<Reply> Caller::run(http::ClientRequest request, const How& how) {
+  if (is_proxied({request.host, request.port})) return net::block_on(loop_.executor(), how(proxy_client_, std::move(request)));
+  // A slow name server must not use up the time for the handshake. The request reports a failure.
+  std::ignore = net::block_on(loop_.executor(), net::resolver().addresses(request.host, request.dial_timeout));
+  return net::block_on(loop_.executor(), how(client_, std::move(request)));
+}
+
+Result<Reply> Caller::send(http::ClientRequest request, const How& how) {
+  if (request.tls) return run(std::move(request), how);
   const Target target{request.host, request.port, scheme_};
-  const auto run = [&](http::ClientRequest ready) {
-    auto reply = net::block_on(loop_.executor(), how(std::move(ready)));
-    if (!reply) reply.error() = target.explain(reply.error());
-    return reply;
-  };
   if (!login_ || login_host_ != request.host) {
     login_ = login_for(target);
     if (!login_) login_ = login_of_cluster(target);
@@ -75,18 +86,35 @@ Result<Reply> Caller::send(http::ClientRequest request, const std::function<net:
     http::ClientRequest authorized = request;
     authorized.tls = login_tls_;
     authorized.headers.set("Authorization", login_->authorization);
-    auto reply = run(std::move(authorized));
+    auto reply = run(std::move(authorized), how);
+    if (!reply) reply.error() = target.explain(reply.error());
     // kDenied: not a node, so nothing was sent. It may be an agent on the same host.
     if (reply || reply.error().code != Code::kDenied || servers_ == net::Servers::kNamed) return reply;
   }
+  auto reply = send_without_login(target, std::move(request), how);
+  if (!reply) reply.error() = target.explain(reply.error());
+  return reply;
+}
+
+Result<Reply> Caller::send_without_login(const Target& target, http::ClientRequest request, const How& how) {
   const std::string address = config::host_with_port(target.host, target.port);
   if (!tls_.contains(address)) {
-    KR_TRY(tls_[address], tls_to(target, servers_, login_ca_));
+    KR_TRY(auto tls, tls_to(target, servers_, login_ca_));
+    tls_[address] = std::move(tls);
   }
   request.tls = tls_[address];
   request.is_to_member = true;
   request.may_be_plain = target.may_fall_back();
-  return run(std::move(request));
+  auto reply = run(request, how);
+  // After such an error, nothing was sent.
+  if (reply || !request.tls || !target.may_be_balancer(reply.error())) return reply;
+  KR_TRY(const auto by_host_name, tls_by_host_name(cli_tls().cas));
+  request.tls = by_host_name;
+  request.may_be_plain = false;
+  auto balanced = run(std::move(request), how);
+  if (!balanced && target.may_be_balancer(balanced.error())) return reply;
+  if (balanced) tls_[address] = by_host_name;
+  return balanced;
 }
 
 std::optional<Login> Caller::login_of_cluster(const Target& target) {
@@ -115,8 +143,23 @@ Result<> Caller::accepts(const Target& target, Duration timeout) {
   return {};
 }
 
+Result<> Caller::reaches(const Target& target, Duration timeout) {
+  if (!is_proxied(target)) return accepts(target, timeout);
+  // A proxy may agree to a tunnel before it has connected, so only the server's response counts.
+  http::ClientRequest probe;
+  probe.host = target.host;
+  probe.port = target.port;
+  probe.target = api::kProbes.health.path;
+  probe.timeout = timeout;
+  if (target.scheme != client::Scheme::kHttp) {
+    KR_TRY(probe.tls, net::TlsClient::make_onlooker());
+  }
+  KR_CHECK(run(std::move(probe), whole));
+  return {};
+}
+
 Result<Reply> Caller::call(http::ClientRequest request) {
-  return send(std::move(request), [this](http::ClientRequest ready) { return whole(client_, std::move(ready)); });
+  return send(std::move(request), whole);
 }
 
 Result<std::string> Caller::get(const std::string& host, std::uint16_t port, const std::string& target, Duration timeout) {
@@ -131,7 +174,7 @@ Result<std::string> Caller::get(const std::string& host, std::uint16_t port, con
 }
 
 Result<Reply> Caller::fetch(http::ClientRequest request, std::function<Result<>(std::string_view)> each) {
-  return send(std::move(request), [&](http::ClientRequest ready) { return streamed(client_, std::move(ready), each); });
+  return send(std::move(request), [&](http::Client& client, http::ClientRequest ready) { return streamed(client, std::move(ready), each); });
 }
 
 Error error_of(const Reply& reply, std::string_view what) { return client::error_of(reply.status, reply.body, what); }

@@ -34,6 +34,8 @@ class Caller {
   void use(client::Scheme scheme);
   /// Whether something listens there.
   Result<> accepts(const Target& target, Duration timeout);
+  /// The same, through the forward proxy if requests would take it.
+  Result<> reaches(const Target& target, Duration timeout);
   /// A login that was saved for another node of the target's cluster.
   std::optional<Login> login_of_cluster(const Target& target);
   /// Any status is a success. A body of more than 64 MB is kTooLarge.
@@ -44,7 +46,12 @@ class Caller {
   Result<Reply> fetch(http::ClientRequest request, std::function<Result<>(std::string_view)> each);
 
  private:
-  Result<Reply> send(http::ClientRequest request, const std::function<net::Task<Reply>(http::ClientRequest)>& how);
+  using How = std::function<net::Task<Reply>(http::Client&, http::ClientRequest)>;
+  Result<Reply> send(http::ClientRequest request, const How& how);
+  Result<Reply> send_without_login(const Target& target, http::ClientRequest request, const How& how);
+  /// Sends it as it is, directly or through the forward proxy.
+  Result<Reply> run(http::ClientRequest request, const How& how);
+  bool is_proxied(const Target& target);
 
   const net::Servers servers_;
   client::Scheme scheme_ = client::Scheme::kAny;
@@ -54,9 +61,11 @@ class Caller {
   std::shared_ptr<const net::TlsClient> login_tls_;
   std::optional<std::string> login_ca_;  // outlasts login_: the cluster's other nodes have TLS too
   std::map<std::string, std::shared_ptr<const net::TlsClient>> tls_;  // by address, for requests without a login
+  std::map<std::string, bool> proxied_;  // by address
   net::Loop loop_;
   net::FilePool pool_;
   http::Client client_;
+  http::Client proxy_client_{pool_, http::outbound()};
 };
 
 /// An answer that is not what was wanted, as an error: the sentence of OCI's error body where there is one, else the body.

@@ -10,6 +10,7 @@
 #include "src/base/assert.h"
 #include "src/base/build_info.h"
 #include "src/base/text.h"
+#include "src/net/resolver.h"
 #include "tools/admin_session.h"
 #include "tools/image_names.h"
 
@@ -372,6 +373,9 @@ std::optional<ExitCode> CommandLine::parse(std::vector<std::string> words) {
 }
 
 ExitCode CommandLine::run() {
+  // A daemon repeats what has failed, and must notice when an address changes.
+  const std::string_view path = chosen_->declaration.path;
+  if (path != "node" && path != "agent" && path != "serve") net::resolver().be_patient();
   use_stored_names(*chosen_);
   // A session starts threads, which a daemon must not have before it has blocked its signals.
   std::optional<AdminSession> cluster;

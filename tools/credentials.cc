@@ -13,8 +13,10 @@
 #include "src/base/file.h"
 #include "src/base/json_fields.h"
 #include "src/base/secret.h"
+#include "src/base/text.h"
 #include "src/core/base64.h"
 #include "src/net/identity.h"
+#include "src/net/x509.h"
 #include "tools/host_config.h"
 
 namespace kraken::tools {
@@ -37,7 +39,7 @@ struct SavedLogin : Login {
 
   void fields(this auto& s, auto each) {
     KR_ADDED(host, port, cluster, authorization, ca)
-    KR_SPARSE(token_endpoint, client_id, client_secret, refresh_token, others)
+    KR_SPARSE(token_endpoint, client_id, client_secret, sends_secret_as_basic, refresh_token, others)
   }
 };
 
@@ -120,13 +122,14 @@ Result<std::shared_ptr<const net::TlsClient>> client_with(const config::Tls& tls
   return net::TlsClient::make(files, true, tls.name, nullptr, servers);
 }
 
+bool has_clusters_authority(const std::vector<net::CertificateFacts>& facts) {
+  return std::ranges::any_of(facts, [](const auto& one) { return one.identity.starts_with(net::kClusterScheme); });
+}
+
 /// Nodes answer to a shared name under the cluster's CA. Under another, they are verified by host name.
 std::string server_name_under(const std::string& ca) {
   const auto facts = net::read_certificates(net::PemFile::read(ca).value_or(net::PemFile{}));
-  const bool is_clusters = facts && std::ranges::any_of(*facts, [](const auto& one) {
-                             return one.identity.starts_with(net::kClusterScheme);
-                           });
-  return is_clusters ? config::kNodesName : "";
+  return facts && has_clusters_authority(*facts) ? config::kNodesName : "";
 }
 
 }  // namespace
@@ -222,7 +225,7 @@ Result<std::shared_ptr<const net::TlsClient>> tls_to(const client::Target& targe
                                                      const std::optional<std::string>& login_ca) {
   const std::shared_ptr<const net::TlsClient> plain;
   if (target.scheme == client::Scheme::kHttp) return plain;
-  const bool is_https = target.scheme == client::Scheme::kHttps;
+  const bool is_https = target.scheme == client::Scheme::kHttps || target.port == client::kHttpsPort;
   const HostTls host = tls_of_this_host();
   const auto is_target = [&](const client::Target& one) {
     return one.port == target.port && config::likeness(one.host, target.host) == config::Likeness::kSame;
@@ -236,11 +239,31 @@ Result<std::shared_ptr<const net::TlsClient>> tls_to(const client::Target& targe
   if (!has_ca && !is_https && !login_ca && (!is_secured || config::is_loopback(target.host))) return plain;
   if (!has_ca && login_ca && !login_ca->empty()) {
     tls.cas = {*login_ca};
-    tls.name = server_name_under(*login_ca);
+    tls.name.clear();
   }
-  const auto made = client_with(tls, servers);
+  return tls_with(std::move(tls), servers);
+}
+
+Result<std::shared_ptr<const net::TlsClient>> tls_with(config::Tls files, net::Servers servers) {
+  for (const std::string& ca : files.cas)
+    if (files.name.empty()) files.name = server_name_under(ca);
+  const auto made = client_with(files, servers);
   if (!made) return fail(made.error().code, "{}; check --ca, KRAKEN_CA and KRAKEN_CERT", made.error().detail);
   return made;
+}
+
+Result<std::shared_ptr<const net::TlsClient>> tls_by_host_name(const std::vector<std::string>& cas) {
+  constexpr std::string_view kBegin = "-----BEGIN CERTIFICATE-----";
+  net::TlsFiles files;
+  for (const std::string& path : cas) {
+    const std::string bundle = net::PemFile::read(path).value_or(net::PemFile{}).text;
+    for (const std::string_view rest : split(bundle, kBegin)) {
+      net::PemFile one{.path = path, .text = fmt::format("{}{}", kBegin, rest)};
+      const auto facts = net::read_certificates(one);
+      if (facts && !has_clusters_authority(*facts)) files.authorities.push_back(std::move(one));
+    }
+  }
+  return net::TlsClient::make(files, true, "");
 }
 
 Result<std::string> read_password() {

@@ -18,8 +18,9 @@ struct Login {
   std::string ca;             // a file; empty: the system's CAs
   // After single sign-on:
   std::string token_endpoint = {}, client_id = {}, refresh_token = {}, client_secret = {};
-  std::uint16_t port = 0;    // of the registry; 0: unknown
-  std::string cluster = {};  // its name
+  std::uint16_t port = 0;              // of the registry; 0: unknown
+  std::string cluster = {};            // its name
+  bool sends_secret_as_basic = false;  // and not in the form, to the provider
 
   /// User name and password.
   std::pair<std::string, std::string> basic() const;
@@ -56,6 +57,12 @@ config::Tls cli_tls();
 /// names and that cannot be used is an error.
 Result<std::shared_ptr<const net::TlsClient>> tls_to(const client::Target& target, net::Servers servers,
                                                      const std::optional<std::string>& login_ca);
+
+/// Trusts the system's CAs and those of `files`. Under a cluster's own CA, the server must have the nodes' name.
+Result<std::shared_ptr<const net::TlsClient>> tls_with(config::Tls files, net::Servers servers);
+/// For a server that is no node, such as a load balancer: it must have its host's name, from the system's CAs or one of
+/// `cas`. A cluster's own CA does not count, because it also certifies agents' hosts. Shows no certificate.
+Result<std::shared_ptr<const net::TlsClient>> tls_by_host_name(const std::vector<std::string>& cas);
 
 /// The first line of standard input, as secret_of reads it. A terminal gets a prompt and no echo.
 Result<std::string> read_password();

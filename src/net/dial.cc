@@ -116,7 +116,8 @@ Task<Socket> dial(Resolver& names, std::string host, std::uint16_t port, Duratio
   const auto deadline = now() + timeout;
   auto addresses = co_await names.addresses(host, timeout);
   if (!addresses) co_return std::unexpected(std::move(addresses).error().within(fmt::format("dial {}:{}", host, port)));
-  co_return co_await dial(std::move(host), *std::move(addresses), port, deadline - now());
+  const Duration left = names.is_patient() ? timeout : Duration(deadline - now());
+  co_return co_await dial(std::move(host), *std::move(addresses), port, left);
 }
 
 Task<Socket> dial(std::string host, Resolver::Addresses addresses, std::uint16_t port, Duration timeout) {

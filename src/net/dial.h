@@ -12,7 +12,7 @@ namespace kraken::net {
 class Resolver;
 
 /// A connection to host:port (an address or a name) within `timeout` in all: non-blocking, TCP_NODELAY. kUnavailable with host and
-/// port in the detail, also when time runs out.
+/// port in the detail, also when time runs out. The wait of a patient resolver does not count.
 ///
 /// Each address of a name gets its turn, as RFC 8305 has it: IPv4 and IPv6 in turn, the next one after 250 ms, or sooner where there
 /// are so many that the last would come too late, or at once when one fails. The first that connects wins, the others are closed.

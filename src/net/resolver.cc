@@ -143,6 +143,10 @@ Task<Resolver::Addresses> Resolver::addresses(std::string text, Duration timeout
   const auto literal = asio::ip::make_address(text, not_literal);
   if (!not_literal) co_return Addresses{literal};
 
+  if (is_patient_ && timeout > Duration::zero()) {
+    timeout = std::max<Duration>(timeout, std::chrono::seconds(30));
+    fresh = std::max<Duration>(fresh, std::chrono::minutes(5));
+  }
   const auto state = state_;
   auto executor = co_await asio::this_coro::executor;
   std::shared_ptr<Name> name;

@@ -9,6 +9,7 @@
 //
 // Threads: any.
 
+#include <atomic>
 #include <boost/asio/ip/address.hpp>
 #include <cstddef>
 #include <functional>
@@ -53,11 +54,17 @@ class Resolver {
   /// kUnavailable with the name in the detail, kCancelled.
   Task<Addresses> addresses(std::string name, Duration timeout, Duration fresh = Duration::zero());
 
+  /// For commands, which have no second attempt. The first answer for a name may then take 30 s whatever the timeout,
+  /// enough for the system to give up on a silent name server, and it is kept for five minutes.
+  void be_patient() { is_patient_ = true; }
+  bool is_patient() const { return is_patient_; }
+
  private:
   struct Name;
   struct State;
   class Wait;
   const std::shared_ptr<State> state_;
+  std::atomic<bool> is_patient_ = false;
 };
 
 /// The process's own.

@@ -13,20 +13,17 @@ namespace {
 
 using nlohmann::json;
 
-/// How closely a key of "auths" names the repository; 0 if it does not. A URL stands for its host, whatever its path.
-/// Podman also has HOST/PREFIX.
+/// How closely a key of "auths" names the repository; 0 if it does not. A URL stands for its host, whatever its path,
+/// and so does the root of the API. Podman also has HOST/PREFIX.
 std::size_t closeness(std::string_view key, const std::string& server, const std::string& repository) {
   if (client::take_scheme(key) != client::Scheme::kAny) return key.substr(0, key.find('/')) == server ? 1 : 0;
   if (key.ends_with('/')) key.remove_suffix(1);
-  return fmt::format("{}/{}/", server, repository).starts_with(fmt::format("{}/", key)) ? 1 + key.size() : 0;
+  if (fmt::format("{}/{}/", server, repository).starts_with(fmt::format("{}/", key))) return 1 + key.size();
+  return key == server + "/v1" || key == server + "/v2" ? 1 : 0;
 }
 
-SavedCredential credential_in(const json& settings, const std::string& server, const std::string& repository) {
-  if (!settings.is_object()) return {};
-  if (std::string helper = text_at(settings.value("credHelpers", json()), server); !helper.empty())
-    return {.helper = std::move(helper)};
-  const json logins = settings.value("auths", json());
-  if (!logins.is_object()) return {};
+const json* closest_entry(const json& logins, const std::string& server, const std::string& repository) {
+  if (!logins.is_object()) return nullptr;
   const json* closest = nullptr;
   std::size_t best = 0;
   for (auto entry = logins.begin(); entry != logins.end(); ++entry) {
@@ -34,11 +31,24 @@ SavedCredential credential_in(const json& settings, const std::string& server, c
     if (rank > best) closest = &entry.value();
     best = std::max(best, rank);
   }
-  if (closest == nullptr) return {};
-  if (std::string both = text_at(*closest, "auth"); !both.empty()) return {.password = std::move(both)};
-  if (const std::string password = text_at(*closest, "password"); !password.empty())
-    return {.password = base64(text_at(*closest, "username") + ":" + password)};
-  return {.helper = text_at(settings, "credsStore")};
+  return closest;
+}
+
+Result<SavedCredential> read_login(const json& entry) {
+  SavedCredential saved{.user = text_at(entry, "username"),
+                        .password = text_at(entry, "password"),
+                        .identity_token = text_at(entry, "identitytoken"),
+                        .registry_token = text_at(entry, "registrytoken")};
+  std::string encoded = text_at(entry, "auth");
+  // The program base64 wraps its lines, and some writers leave out the padding.
+  std::erase_if(encoded, [](char c) { return c == '\r' || c == '\n'; });
+  if (encoded.empty()) return saved;
+  encoded.resize((encoded.size() + 3) / 4 * 4, '=');
+  const std::string both = from_base64(encoded).value_or("");
+  if (!both.contains(':')) return fail(Code::kInvalidArgument, "`auth` is not USER:PASSWORD in base64; log in again");
+  saved.user = both.substr(0, both.find(':'));
+  saved.password = both.substr(both.find(':') + 1);
+  return saved;
 }
 
 }  // namespace
@@ -49,7 +59,18 @@ Result<SavedCredential> find_credential(std::string_view text, std::string_view 
   const auto settings = parse_json(text);
   if (!settings)
     return fail(Code::kInvalidArgument, "{}: {}; correct or remove the file", path, settings.error().detail);
-  return credential_in(*settings, server, repository);
+  if (!settings->is_object()) return SavedCredential();
+  if (std::string helper = text_at(settings->value("credHelpers", json()), server); !helper.empty())
+    return SavedCredential{.helper = std::move(helper)};
+  // Docker's first format has only the logins.
+  const json logins = path.ends_with(".dockercfg") ? *settings : settings->value("auths", json());
+  const json* const entry = closest_entry(logins, server, repository);
+  if (entry != nullptr) {
+    auto saved = read_login(*entry);
+    if (!saved) return std::unexpected(saved.error().within(fmt::format("{}: the login for {}", path, server)));
+    if (saved->has_secret()) return saved;
+  }
+  return SavedCredential{.helper = text_at(*settings, "credsStore"), .is_listed = entry != nullptr};
 }
 
 }  // namespace kraken::tools

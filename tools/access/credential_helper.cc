@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "config/host.h"
+#include "src/net/resolver.h"
 #include "tools/access/sso.h"
 #include "tools/client/target.h"
 #include "tools/command.h"
@@ -24,6 +25,7 @@ Result<nlohmann::json> credentials_for(const std::string& server) {
 }  // namespace
 
 int run_credential_helper(std::string_view action) {
+  net::resolver().be_patient();
   Result<nlohmann::json> result =
       fail(Code::kUnsupported, "this helper supports get and list; use `kraken login` and `kraken logout`");
   if (std::string server; action == "get" && std::cin >> server) result = credentials_for(server);

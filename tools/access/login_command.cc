@@ -38,8 +38,8 @@ struct LoginArguments {
 Result<std::string> verify_and_save(const LoginArguments& arguments) {
   Caller caller;
   KR_TRY(Target node, find_asked(caller, arguments.host, ServerKind::kPush));
-  if (const auto url = parse_target(arguments.host, 443);
-      arguments.host.starts_with("https://") && url && caller.accepts(*url, std::chrono::seconds(2)))
+  if (const auto url = parse_target(arguments.host, client::kHttpsPort);
+      arguments.host.starts_with("https://") && url && caller.reaches(*url, std::chrono::seconds(2)))
     node = *url;
   Login login{.host = node.host, .authorization = {}, .ca = arguments.ca, .port = node.port};
   if (login.ca.empty()) {

@@ -37,10 +37,19 @@ class Provider {
   using Json = nlohmann::json;
   using Form = std::map<std::string, std::string>;
 
-  explicit Provider(const Login& login) : login_(login) {}
+  explicit Provider(Login& login) : login_(login) {}
 
   /// A GET, or a POST of the form. An OAuth error is a success, with the field "error".
   Result<Json> call(const std::string& address, const Form& form = {}) {
+    auto response = call_once(address, form);
+    if (!response || login_.client_secret.empty() || text_at(*response, "error") != "invalid_client") return response;
+    // A provider may list both ways to send the secret, and have registered this client for one.
+    login_.sends_secret_as_basic = !login_.sends_secret_as_basic;
+    return call_once(address, form);
+  }
+
+ private:
+  Result<Json> call_once(const std::string& address, const Form& form) {
     if (!config::is_secure_url(address))
       return fail(Code::kUnsupported, "the provider's endpoint \"{}\" is not an https:// URL", printable(address));
     KR_TRY(const http::Url url, http::parse_url(address));
@@ -56,7 +65,12 @@ class Provider {
     }
     if (!form.empty()) {
       std::string body = "client_id=" + http::query_escape(login_.client_id);
-      if (!login_.client_secret.empty()) body += "&client_secret=" + http::query_escape(login_.client_secret);
+      const std::string secret = http::query_escape(login_.client_secret);
+      if (!secret.empty() && login_.sends_secret_as_basic) {
+        request.headers.set("Authorization", "Basic " + base64(http::query_escape(login_.client_id) + ":" + secret));
+      } else if (!secret.empty()) {
+        body += "&client_secret=" + secret;
+      }
       for (const auto& [key, value] : form) body += "&" + key + "=" + http::query_escape(value);
       request.method = http::Method::kPost;
       request.headers.set("Content-Type", "application/x-www-form-urlencoded");
@@ -65,17 +79,17 @@ class Provider {
     return net::block_on(loop_.executor(), net::with_deadline(30s, send(std::move(request))));
   }
 
- private:
   net::Task<Json> send(http::ClientRequest request) {
     KR_CO_TRY(auto response, co_await client_.send(std::move(request)));
     KR_CO_TRY(const std::string body, co_await response.read_all(1 << 20));
     Json json = json_or_null(body);
+    if (!json.is_object() && response.status == 401) json = Json{{"error", "invalid_client"}};
     if (!json.is_object() || response.status >= 500)
       co_return fail(Code::kUnavailable, "the provider returned HTTP {} without a valid response", response.status);
     co_return json;
   }
 
-  const Login& login_;
+  Login& login_;
   net::Loop loop_{"sso"};
   net::FilePool pool_{1, 64};
   http::Client client_{pool_, http::outbound()};
@@ -112,6 +126,23 @@ bool is_fresh(const Login& login, bool until_its_end = false) {
 bool lists(const Provider::Json& discovered, const char* key, const char* value) {
   const auto values = discovered.value(key, Provider::Json());
   return std::find(values.begin(), values.end(), value) != values.end();
+}
+
+/// Some providers keep the claims of scopes at their UserInfo endpoint unless they are asked (OIDC Core 5.4 and 5.5).
+void ask_for_claims(Provider::Form& request, const Provider::Json& discovered, const Provider::Json& settings) {
+  if (discovered.value("claims_parameter_supported", Provider::Json()) != true) return;
+  Provider::Json wanted;
+  for (const Provider::Json& name : settings.value("claims", Provider::Json()))
+    if (name.is_string()) wanted["id_token"][name.get<std::string>()] = nullptr;
+  if (!wanted.is_null()) request["claims"] = wanted.dump();
+}
+
+void warn_of_missing_groups(const Login& login, const std::string& claim) {
+  if (claim.empty() || access::unverified_claims(login.basic().second).contains(claim)) return;
+  fmt::print(stderr,
+             "kraken: warning: the ID token has no claim \"{}\", so you get no group's permissions; if you are in a "
+             "group, have the identity provider put that claim into the ID token\n",
+             printable(claim));
 }
 
 Result<> redeem_refresh_token(Login& login) {
@@ -164,6 +195,8 @@ Result<> sign_on(Login& login, const std::string& settings) {
   KR_TRY(const auto endpoints,
          provider.call(issuer + (issuer.ends_with('/') ? "" : "/") + ".well-known/openid-configuration"));
   login.token_endpoint = text_at(endpoints, "token_endpoint");
+  constexpr const char* kMethods = "token_endpoint_auth_methods_supported";
+  login.sends_secret_as_basic = endpoints.contains(kMethods) && !lists(endpoints, kMethods, "client_secret_post");
   const std::string start = text_at(endpoints, "device_authorization_endpoint");
   if (start.empty()) return fail(Code::kUnsupported, "{} does not offer the device authorization grant", issuer);
   std::string scopes = text_at(said, "scopes");
@@ -178,6 +211,7 @@ Result<> sign_on(Login& login, const std::string& settings) {
     const std::string& verifier = poll["code_verifier"] = base64url(random);
     request.insert({{"code_challenge", base64url(Digest::of(verifier).raw())}, {"code_challenge_method", "S256"}});
   }
+  ask_for_claims(request, endpoints, said);
   KR_TRY(const auto device, provider.call(start, request));
   KR_CHECK(check_granted(device));
   std::string page;
@@ -193,7 +227,10 @@ Result<> sign_on(Login& login, const std::string& settings) {
     if (!response && !response.error().retryable()) return std::unexpected(response.error());
     const std::string error = response ? text_at(*response, "error") : "slow_down";
     if (error == "slow_down") interval += 5s;
-    if (error != "slow_down" && error != "authorization_pending") return take_tokens(login, *response);
+    if (error == "slow_down" || error == "authorization_pending") continue;
+    KR_CHECK(take_tokens(login, *response));
+    warn_of_missing_groups(login, text_at(said, "groups_claim"));
+    return {};
   }
   return fail(Code::kDenied, "the code has expired; run `kraken login --sso` again");
 }

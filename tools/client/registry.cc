@@ -1,41 +1,73 @@
 #include "tools/client/registry.h"
 
 #include "src/core/manifest.h"
-#include "storage/backend/tls_clients.h"
 
 namespace kraken::client {
+namespace {
+
+net::Task<int> status_of_greeting(backend::RegistryClient& client) {
+  KR_CO_TRY(const auto response, co_await client.greet());
+  co_return response.status;
+}
+
+}  // namespace
 
 Result<std::unique_ptr<Registry>> Registry::connect(const Target& target, Repository repository,
                                                     const Credentials& credentials, Duration timeout) {
-  std::unique_ptr<Registry> registry(new Registry(std::move(repository), timeout));
-  KR_TRY(const auto clients, backend::tls_clients({}, {}));
-  registry->public_tls_ = clients.elsewhere;
-  if (credentials.login_tls) {
-    const auto greeted = registry->run(registry->greet(target, credentials.login_tls, credentials.login));
-    if (greeted) return registry;
-    // kDenied: not a node. It may be an agent on the same host.
-    const bool has_other_way = greeted.error().code == Code::kDenied
-                                   ? credentials.servers == net::Servers::kNamedOrAgents
-                                   : credentials.is_login_local && target.may_fall_back();
-    if (!has_other_way) return std::unexpected(target.explain(greeted.error()));
-  }
-  const auto login = credentials.is_login_local ? credentials.login : backend::RegistryCredentials::Value();
-  auto greeted = registry->run(registry->greet(target, credentials.tls, login));
-  if (!greeted && greeted.error().code != Code::kDenied && credentials.tls && target.may_fall_back())
-    greeted = registry->run(registry->greet(target, nullptr, login));
-  if (!greeted) return std::unexpected(target.explain(greeted.error()));
+  std::unique_ptr<Registry> registry(new Registry(target, std::move(repository), timeout, credentials.host_tls));
+  if (const auto found = registry->find_way(credentials); !found) return std::unexpected(target.explain(found.error()));
   return registry;
 }
 
-net::Task<> Registry::greet(Target target, std::shared_ptr<const net::TlsClient> tls,
-                            backend::RegistryCredentials::Value login) {
+Result<> Registry::find_way(const Credentials& credentials) {
+  if (credentials.login_tls) {
+    Result<> greeted;
+    if (credentials.is_login_for_host) {
+      greeted = greet_or_balancer(credentials.login_tls, credentials.login);
+    } else if (const auto status = greet(credentials.login_tls, credentials.login); !status) {
+      greeted = std::unexpected(status.error());
+    }
+    if (greeted) return {};
+    // kDenied: not a node. It may be an agent on the same host.
+    const bool has_other_way = greeted.error().code == Code::kDenied
+                                   ? credentials.servers == net::Servers::kNamedOrAgents
+                                   : credentials.is_login_local && target_.may_fall_back();
+    if (!has_other_way) return greeted;
+  }
+  const Login login = credentials.is_login_local ? credentials.login : Login();
+  const auto greeted = greet_or_balancer(credentials.tls, login);
+  if (greeted || greeted.error().code == Code::kDenied || !credentials.tls || !target_.may_fall_back()) return greeted;
+  KR_CHECK(greet(nullptr, login));
+  return {};
+}
+
+Result<> Registry::greet_or_balancer(const Tls& tls, const Login& login) {
+  const auto status = greet(tls, login);
+  // A server with TLS refuses plain HTTP with any status, or closes the connection.
+  const bool may_help = status ? !tls && *status != 200 && *status != 401
+                        : tls  ? target_.may_be_balancer(status.error())
+                               : status.error().code != Code::kDeadlineExceeded;
+  if (may_help && host_tls_ && target_.scheme != Scheme::kHttp) {
+    const auto secured = greet(host_tls_, login);
+    if (secured) return {};
+    if (!status && !tls && secured.error().code == Code::kDenied) return std::unexpected(secured.error());
+    use(tls, login);
+  }
+  KR_CHECK(status);
+  return {};
+}
+
+Result<int> Registry::greet(const Tls& tls, const Login& login) {
+  use(tls, login);
+  return run(status_of_greeting(*client_));
+}
+
+void Registry::use(const Tls& tls, const Login& login) {
   client_.emplace(http_, pool_,
-                  backend::RegistryClient::Options{.address = {tls ? "https" : "http", target.host, target.port, "/"},
+                  backend::RegistryClient::Options{.address = {tls ? "https" : "http", target_.host, target_.port, "/"},
                                                    .tls = tls,
-                                                   .credentials = {.fixed = std::move(login)},
-                                                   .elsewhere = {.tls = public_tls_}});
-  KR_CO_CHECK(co_await client_->greet());
-  co_return Result<>();
+                                                   .credentials = {.fixed = login},
+                                                   .elsewhere = {.tls = host_tls_}});
 }
 
 std::string Registry::name() const {
@@ -57,6 +89,8 @@ http::ClientRequest Registry::request(http::Method method, const std::string& pa
 }
 
 net::Task<http::ClientResponse> Registry::send(http::ClientRequest request, std::string what) {
+  if (const Login& login = client_->options().credentials.fixed; login.empty() && !login.password.empty())
+    request.headers.set("Authorization", "Bearer " + login.password);
   auto response = co_await client_->send(std::move(request), repository_.str());
   if (!response) co_return std::unexpected(response.error().within(what));
   if (response->status / 100 == 2) co_return response;

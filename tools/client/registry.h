@@ -8,6 +8,7 @@
 #include "src/net/tls.h"
 #include "storage/backend/registry/registry_client.h"
 #include "storage/backend/registry/upload_session.h"
+#include "tools/client/proxies.h"
 #include "tools/client/target.h"
 
 namespace kraken::client {
@@ -17,8 +18,11 @@ struct Credentials {
   std::shared_ptr<const net::TlsClient> tls = nullptr;  // null: plain HTTP
   // A saved login, which is tried first, and sent only over its own TLS settings.
   std::shared_ptr<const net::TlsClient> login_tls = nullptr;
-  backend::RegistryCredentials::Value login = {};
+  backend::RegistryCredentials::Value login = {};  // with a password alone, that is a bearer token
   bool is_login_local = false;  // it was saved for this very port on loopback, so any connection may carry it
+  // For a server that the other settings do not reach, such as a load balancer, and for those that a registry names.
+  std::shared_ptr<const net::TlsClient> host_tls = nullptr;
+  bool is_login_for_host = false;  // the login may also be sent over `host_tls`
 };
 
 class Registry {
@@ -52,16 +56,28 @@ class Registry {
   net::Task<> put_manifest(std::string reference, std::string media_type, std::string body);
 
  private:
-  Registry(Repository repository, Duration timeout) : repository_(std::move(repository)), timeout_(timeout) {}
-  net::Task<> greet(Target target, std::shared_ptr<const net::TlsClient> tls,
-                    backend::RegistryCredentials::Value login);
+  using Tls = std::shared_ptr<const net::TlsClient>;
+  using Login = backend::RegistryCredentials::Value;
 
+  Registry(Target target, Repository repository, Duration timeout, Tls host_tls)
+      : target_(std::move(target)),
+        repository_(std::move(repository)),
+        timeout_(timeout),
+        host_tls_(std::move(host_tls)) {}
+  Result<> find_way(const Credentials& credentials);
+  /// Tries `tls`, and then `host_tls_` if that may help.
+  Result<> greet_or_balancer(const Tls& tls, const Login& login);
+  /// Further requests go this way. Returns the status of /v2/.
+  Result<int> greet(const Tls& tls, const Login& login);
+  void use(const Tls& tls, const Login& login);
+
+  const Target target_;
   const Repository repository_;
-  const Duration timeout_;                            // until a response begins
-  std::shared_ptr<const net::TlsClient> public_tls_;  // for the token servers and stores that a registry names
+  const Duration timeout_;  // until a response begins
+  const Tls host_tls_;
   net::Loop loop_{"registry"};
   net::FilePool pool_{8, 64};
-  http::Client http_{pool_};
+  http::Client http_{pool_, limits_for(target_)};
   std::optional<backend::RegistryClient> client_;
 };
 

@@ -35,6 +35,10 @@ Scheme take_scheme(std::string_view& address) {
 
 bool Target::may_fall_back() const { return scheme == Scheme::kAny && config::is_loopback(host); }
 
+bool Target::may_be_balancer(const Error& error) const {
+  return error.code == Code::kDenied || (error.detail.contains("TLS handshake: ") && !config::is_loopback(host));
+}
+
 Error Target::explain(Error error) const {
   if (error.code == Code::kUnavailable && error.detail.contains("TLS handshake: "))
     error.detail += fmt::format("; if it has no TLS and you trust the network, write http://{}",

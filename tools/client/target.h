@@ -5,6 +5,8 @@
 
 namespace kraken::client {
 
+inline constexpr std::uint16_t kHttpsPort = 443;
+
 /// What the user wrote before a host.
 enum class Scheme : std::uint8_t { kAny, kHttp, kHttps };
 
@@ -20,6 +22,9 @@ struct Target {
 
   /// Whether a server that refuses TLS is asked without it: only on loopback, and only if no scheme was written.
   bool may_fall_back() const;
+  /// Whether a handshake that asked for the nodes' shared name may have failed at a load balancer, which knows only
+  /// the host's.
+  bool may_be_balancer(const Error& error) const;
   /// Adds the remedy to the error of a server that refused TLS.
   Error explain(Error error) const;
 };

@@ -12,6 +12,7 @@ namespace {
 using nlohmann::json;
 
 constexpr std::size_t kNameMax = 255;
+constexpr const char* kClaimRemedy = "; have the identity provider put it into the ID token, not only into UserInfo";
 
 /// `name` is a top-level claim or, with a leading slash, a JSON pointer. A missing claim is null.
 json claim_at(const json& claims, const std::string& name) try {
@@ -58,9 +59,11 @@ Result<std::string> subject_of_claims(const config::Issuer& issuer, const json& 
     return fail(Code::kDenied, "the identity provider has not verified the email address; verify it there");
   for (const auto& [name, patterns] : issuer.claims)
     if (!matches_any(as_list(claim_at(claims, name)), patterns))
-      return fail(Code::kDenied, "token claim \"{}\" is missing or does not have a required value", name);
+      return fail(Code::kDenied, "token claim \"{}\" is missing or does not have a required value{}", name,
+                  claim_at(claims, name).is_null() ? kClaimRemedy : "");
   const std::string user = name_in(claim_at(claims, issuer.user));
-  if (user.empty()) return fail(Code::kDenied, "token claim \"{}\" is missing or is not a valid username", issuer.user);
+  if (user.empty())
+    return fail(Code::kDenied, "token claim \"{}\" is missing or is not a valid username{}", issuer.user, kClaimRemedy);
 
   Subject subject{subject_prefix(issuer) + escape_claim(user)};
   if (issuer.groups.empty()) return subject.str();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <ctime>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "http/url.h"
 #include "src/api/binder.h"
@@ -56,6 +57,19 @@ net::Task<> answer_token(Gate& gate, Exchange& exchange) {
   co_return co_await registry::send(exchange, answer ? *std::move(answer) : registry::answer_of(answer.error(), {}));
 }
 
+/// A setting names a claim, or with a leading slash a part of one.
+std::string top_level_claim(const std::string& name) {
+  return name.starts_with('/') ? name.substr(1, name.find('/', 1) - 1) : name;
+}
+
+std::set<std::string> claims_used_by(const config::Issuer& issuer) {
+  std::set<std::string> names{top_level_claim(issuer.user), top_level_claim(issuer.groups)};
+  for (const auto& required : issuer.claims) names.insert(top_level_claim(required.first));
+  if (names.contains("email")) names.insert("email_verified");
+  names.erase("");
+  return names;
+}
+
 net::Task<> describe_sso(const Gate& gate, Exchange& exchange) {
   for (const config::Issuer& issuer : gate.issuers()) {
     if (issuer.client_id.empty()) continue;
@@ -63,6 +77,8 @@ net::Task<> describe_sso(const Gate& gate, Exchange& exchange) {
                         {"client_id", issuer.client_id},
                         {"scopes", issuer.scopes.empty() ? "openid profile email offline_access" : issuer.scopes}};
     if (!issuer.client_secret.empty()) body["client_secret"] = issuer.client_secret;
+    body["claims"] = claims_used_by(issuer);
+    if (!issuer.groups.empty()) body["groups_claim"] = top_level_claim(issuer.groups);
     return api::reply_json(exchange, body.dump());
   }
   return exchange.reply(404);

@@ -92,6 +92,36 @@ def test_the_helper_refreshes_once_and_every_group_counts(site, tmp_path):
 
 
 @pytest.mark.cluster(agents=0)
+def test_a_provider_that_wants_basic_and_gives_claims_on_request(site, tmp_path):
+    host = f"{site.subnet.prefix}.206"
+    issuer, asked, refused = Issuer(f"http://{host}:9000", str(tmp_path)), set(), []
+
+    class Provider(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            form = dict(urllib.parse.parse_qsl(self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()))
+            if form and (self.headers["Authorization"] != basic("kraken", "public")["Authorization"] or "client_secret" in form):
+                refused.append(form)
+            asked.update(json.loads(form.get("claims", "{}")).get("id_token", {}))
+            answer = {"token_endpoint_auth_methods_supported": ["client_secret_basic"], "claims_parameter_supported": True, "interval": 1}
+            answer |= {"device_authorization_endpoint": issuer.name, "token_endpoint": f"{issuer.name}/token"}
+            answer["id_token"] = issuer.sign(aud="kraken", **({"email": "carol@example.com"} if "email" in asked else {}))
+            self.send_response(200)
+            self.end_headers()
+            self.wfile.write(json.dumps(answer).encode())
+
+        do_POST = do_GET
+
+    server = site.cleanup.enter_context(MockServer((host, 9000), Provider))
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    site.cleanup.callback(server.shutdown)
+    start_with(site, {"issuer": issuer.name, "jwks": str(issuer.jwks), "client_secret": "public", "user": "email"})
+    done = site.cli("login", "--sso", "--ca", site.ca, "--host", site.node.host, HOME=str(tmp_path))
+    assert "carol@example.com" in done.stdout and 'no claim "groups"' in done.stderr, done
+    assert asked == {"email", "email_verified", "groups"} and not refused
+    assert b"into the ID token" in site.get("/token", basic("sso", issuer.sign(aud="kraken"))).body
+
+
+@pytest.mark.cluster(agents=0)
 def test_a_login_outlasts_its_id_token_and_ends_with_disable(site, tmp_path):
     issuer = Issuer("https://sso.example", str(tmp_path))
     start_with(site, {"issuer": issuer.name, "jwks": str(issuer.jwks), "user": "email", "login_lifetime": "2h"})

@@ -5,6 +5,7 @@
 
 #include <cstdlib>
 
+#include "src/base/file.h"
 #include "tests/unit/temporary_folder.h"
 
 namespace kraken::tools {
@@ -27,8 +28,9 @@ class DockerLoginTest : public testing::Test {
     const auto login = docker_login({"registry.test", 5000}, "team/app");
     if (!login) return login.error().detail;
     if (!login->has_value()) return "none";
-    const auto [user, password] = (*login)->basic();
-    return user + ":" + password;
+    const SavedCredential& saved = **login;
+    if (!saved.registry_token.empty()) return "bearer " + saved.registry_token;
+    return saved.user + (saved.identity_token.empty() ? ":" + saved.password : " with " + saved.identity_token);
   }
   std::string found_under(const std::string& key) const {
     return found_in(R"({"auths": {")" + key + R"(": {"auth": "YTpi"}}})");
@@ -58,6 +60,30 @@ TEST_F(DockerLoginTest, TheClosestKeyWins) {
   EXPECT_EQ(found_in(R"({"auths": {"registry.test:5000": {"auth": "YTpi"},
                                    "registry.test:5000/team": {"username": "c", "password": "d:e"}}})"),
             "c:d:e");
+}
+
+TEST_F(DockerLoginTest, TakesEveryFormOfTheSecret) {
+  const std::pair<std::string, const char*> forms[] = {{R"("auth": "Y2k6", "identitytoken": "t")", "ci with t"},
+                                                       {R"("identitytoken": "t")", "<token> with t"},
+                                                       {R"("registrytoken": "t")", "bearer t"},
+                                                       {R"("auth": "YTpi\nYw")", "a:bc"}};
+  for (const auto& [entry, expected] : forms)
+    EXPECT_EQ(found_in(R"({"auths": {"registry.test:5000/v2/": {)" + entry + "}}}"), expected);
+  EXPECT_EQ(found_by_helper(R"(echo '{"Username": "<token>", "Secret": "t"}')"), "<token> with t");
+  EXPECT_THAT(found_in(R"({"auths": {"registry.test:5000": {"auth": "hunter"}}})"),
+              testing::AllOf(testing::HasSubstr("log in again"), testing::Not(testing::HasSubstr("hunter"))));
+}
+
+TEST_F(DockerLoginTest, TheDefaultStoreIsAlsoAskedForAServerThatIsNotListed) {
+  EXPECT_EQ(found_by_helper(R"(echo '{"Username": "a", "Secret": "b"}')"), "a:b");
+  EXPECT_EQ(found_in(R"({"credsStore": "test"})"), "a:b");
+  EXPECT_EQ(found_in(R"({"credsStore": "absent"})"), "none");
+}
+
+TEST(CredentialFile, DockersFirstFormatHasOnlyTheLogins) {
+  constexpr const char* kText = R"({"registry.test": {"auth": "YTpi"}})";
+  EXPECT_EQ(find_credential(kText, "/home/a/.dockercfg", "registry.test", "app").value().password, "b");
+  EXPECT_FALSE(find_credential(kText, "config.json", "registry.test", "app").value().has_secret());
 }
 
 TEST_F(DockerLoginTest, ASyntaxErrorIsNamedWithoutItsText) {

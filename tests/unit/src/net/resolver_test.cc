@@ -5,6 +5,7 @@
 #include <condition_variable>
 #include <map>
 #include <mutex>
+#include <thread>
 
 #include "src/net/deadline.h"
 #include "src/net/loop.h"
@@ -93,6 +94,19 @@ TEST_F(ResolverTest, ANameThatNobodyAnswersDelaysNoOther) {
   EXPECT_EQ(late.error().detail, "resolving silent: timed out");
   // Neither the end of who waits nor that of the loop waits for DNS.
   scope.stop_and_wait();
+}
+
+TEST_F(ResolverTest, APatientOneOutlastsTheTimeoutAndAsksOnce) {
+  Resolver names(dns.lookup());
+  names.be_patient();
+  dns.set("silent", Dns::address("10.0.0.1"), true);
+  const std::jthread second_server([this] {
+    dns.wait_until_asked("silent");
+    std::this_thread::sleep_for(milliseconds(50));
+    dns.set("silent", Dns::address("10.0.0.1"));
+  });
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(ask(names, "silent", milliseconds(1)), Dns::address("10.0.0.1"));
+  EXPECT_EQ(dns.asked("silent"), 1);
 }
 
 TEST_F(ResolverTest, ALoopThatGoesWithSomebodyWaitingOnItWaitsForNobody) {
