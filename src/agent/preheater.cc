@@ -153,6 +153,7 @@ net::Task<unpack::Task> Preheater::unpack_task(Repository repository, Digest dig
   KR_CO_TRY(const auto parts, co_await registry::image_blobs(source, permit, digest, host_platform()));
   unpack::Task task{.repository = repository.str(), .digest = digest.str()};
   for (const auto& [blob, bytes] : parts) task.bytes += bytes;
+  KR_CO_TRY(task.image_id, co_await registry::image_id(source, permit, digest, host_platform()));
   co_return task;
 }
 

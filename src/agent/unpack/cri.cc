@@ -38,4 +38,30 @@ net::Task<> cri_pull(std::string socket, std::string image) {
   co_return Result<>();
 }
 
+net::Task<> containerd_remove_name(std::string socket, std::string name) {
+  cri::DeleteImageRequest request;
+  request.set_name(name);
+  const auto removed =
+      co_await call_grpc(socket, "/containerd.services.images.v1.Images/Delete", request.SerializeAsString());
+  if (!removed && removed.error().code == Code::kUnsupported) co_return Result<>();
+  if (!removed) co_return std::unexpected(removed.error());
+  for (;;) {  // CRI learns of the change from an event.
+    KR_CO_TRY(const bool is_reported, co_await cri_has_image(socket, name));
+    if (!is_reported) co_return Result<>();
+    KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(20)));
+  }
+}
+
+net::Task<std::filesystem::path> containerd_root(std::string socket) {
+  cri::PluginsRequest request;
+  request.add_filters(R"(type=="io.containerd.content.v1")");
+  const std::string method = "/containerd.services.introspection.v1.Introspection/Plugins";
+  KR_CO_TRY(const std::string bytes, co_await call_grpc(std::move(socket), method, request.SerializeAsString()));
+  if (cri::PluginsResponse response; response.ParseFromString(bytes))
+    for (const auto& plugin : response.plugins())
+      for (const auto& entry : plugin.exports())
+        if (entry.key() == "root") co_return std::filesystem::path(entry.value()).parent_path();
+  co_return fail(Code::kProtocol, "containerd names no directory for its content");
+}
+
 }  // namespace kraken::unpack

@@ -2,11 +2,13 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "http/client.h"
 #include "http/errors.h"
 #include "http/url.h"
+#include "src/agent/unpack/cri.h"
 #include "src/agent/unpack/socket.h"
 #include "src/base/json.h"
 #include "src/core/json_text.h"
@@ -58,6 +60,28 @@ net::Task<> check_status(http::ClientResponse& response) {
                  body.substr(0, kShownBytesMax));
 }
 
+nlohmann::json object_at(const nlohmann::json& object, const char* name) {
+  const auto found = object.find(name);
+  return found != object.end() && found->is_object() ? *found : nlohmann::json::object();
+}
+
+/// Whether the engine, by its /info, keeps images in containerd rather than below its own root directory.
+bool uses_containerd_store(const nlohmann::json& info) {
+  const auto status = info.find("DriverStatus");
+  return status != info.end() && std::any_of(status->begin(), status->end(), [](const nlohmann::json& pair) {
+           return pair.is_array() && !pair.empty() && pair.front() == "driver-type";
+         });
+}
+
+/// Empty unless this line of a pull's progress reports a failure.
+std::string failure_in(const std::string& line) {
+  const auto event = json_or_null(line);
+  if (!event.is_object() || !(event.contains("errorDetail") || event.contains("error"))) return "";
+  std::string message = text_at(object_at(event, "errorDetail"), "message");
+  if (message.empty()) message = text_at(event, "error");
+  return message.empty() ? line : message;
+}
+
 }  // namespace
 
 net::Task<std::string> docker_image_directory(DockerEndpoint docker) {
@@ -67,7 +91,15 @@ net::Task<std::string> docker_image_directory(DockerEndpoint docker) {
   const auto info = json_or_null(body);
   std::string directory = info.is_object() ? text_at(info, "DockerRootDir") : "";
   if (directory.empty()) co_return fail(Code::kProtocol, "the response to /info has no DockerRootDir");
-  co_return directory;
+  if (!uses_containerd_store(info)) co_return directory;
+
+  std::string socket = text_at(object_at(info, "Containerd"), "Address");
+  if (socket.empty()) socket = kContainerdSocket;  // before API 1.46
+  const auto root = co_await containerd_root(socket);
+  if (root) co_return (*root / ("io.containerd.snapshotter.v1." + text_at(info, "Driver"))).string();
+  if (root.error().code != Code::kUnavailable) co_return std::unexpected(root.error().within(socket));
+  // A container may lack that socket. A containerd that the engine has started is below the engine's directory.
+  co_return socket.contains("/docker/containerd/") ? directory : std::string("/var/lib/containerd");
 }
 
 net::Task<bool> docker_has_image(DockerEndpoint docker, std::string image) {
@@ -86,8 +118,8 @@ net::Task<> docker_pull(DockerEndpoint docker, std::string name, std::string ref
   for (;;) {
     KR_CO_TRY(const std::string line, co_await response.read_line(kReplyBytesMax));
     if (line.empty()) co_return Result<>();
-    if (const std::size_t at = line.rfind("\"error\":"); at != std::string::npos)
-      co_return fail(Code::kIo, "{}", line.substr(at, kShownBytesMax));
+    if (const std::string failure = failure_in(line); !failure.empty())
+      co_return fail(Code::kIo, "{}", failure.substr(0, kShownBytesMax));
   }
 }
 

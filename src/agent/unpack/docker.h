@@ -12,7 +12,7 @@ struct DockerEndpoint {
   std::string version = "1.21";  // of the API, unless the engine names its own
 };
 
-/// The directory of images, as the engine sees it.
+/// The directory of images, as the engine sees it. With containerd's image store, it is one of containerd's.
 net::Task<std::string> docker_image_directory(DockerEndpoint docker);
 net::Task<bool> docker_has_image(DockerEndpoint docker, std::string image);
 /// `name` begins with a registry; `reference` is a tag or a digest. Returns when the image is unpacked.

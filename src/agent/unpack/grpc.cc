@@ -51,7 +51,8 @@ class GrpcCall {
                                                             {":path", method},
                                                             {":authority", "localhost"},
                                                             {"content-type", "application/grpc"},
-                                                            {"te", "trailers"}};
+                                                            {"te", "trailers"},
+                                                            {"containerd-namespace", "k8s.io"}};
     std::vector<nghttp2_nv> headers;
     headers.reserve(fields.size());
     for (auto& [name, value] : fields)

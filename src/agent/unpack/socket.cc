@@ -24,7 +24,7 @@ Result<std::string> find_socket() {
   const auto exists = [](const std::string& path) { return ::access(path.c_str(), F_OK) == 0; };
   std::vector<std::string> places{"/run/k3s/containerd/containerd.sock", "/run/crio/crio.sock"};
   const std::string docker = "/run/docker.sock";
-  const std::string containerd = "/run/containerd/containerd.sock";
+  const std::string containerd = kContainerdSocket;
   // Docker brings a containerd, but does not use the images that CRI pulls there. A kubelet does.
   const bool has_kubelet = exists("/var/lib/kubelet");
   places.insert(places.end(), {has_kubelet ? containerd : docker, has_kubelet ? docker : containerd});

@@ -9,6 +9,8 @@
 
 namespace kraken::unpack {
 
+inline constexpr const char* kContainerdSocket = "/run/containerd/containerd.sock";
+
 using LocalSocket = boost::asio::local::stream_protocol::socket;
 
 /// Every error but a cancellation is kUnavailable.

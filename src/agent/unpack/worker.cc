@@ -57,6 +57,8 @@ void Worker::take(const Task& task) {
   if (task.id.empty()) return;
   auto runtime = net::block_on(loop_.executor(), net::with_deadline(kPrepareMax, prepare(task), "ask the runtime"));
   if (!runtime) return finish(std::unexpected(runtime.error()));
+  // Pods may be running the image, so its names are left alone.
+  if (runtime->has_image && !runtime->is_docker) return finish({});
   log::info("unpack.started", "image={} socket={}", name_of(task), runtime->socket);
   std::promise<Result<>> result;
   pulled_ = result.get_future();
@@ -78,9 +80,9 @@ net::Task<Worker::Runtime> Worker::find_runtime() const {
   }
   KR_CO_TRY(const auto root, co_await root_behind(runtime.socket));
   runtime.images = root / std::filesystem::path(*directory).relative_path();
-  // containerd names a directory for a proxy snapshotter too, but does not create it.
-  if (std::error_code ec; !runtime.is_docker && !std::filesystem::exists(runtime.images, ec) &&
-                          runtime.images.filename().string().starts_with("io.containerd."))
+  // containerd creates no directory for a proxy snapshotter.
+  if (std::error_code ec;
+      !std::filesystem::exists(runtime.images, ec) && runtime.images.filename().string().starts_with("io.containerd."))
     runtime.images = runtime.images.parent_path();
   co_return runtime;
 }
@@ -88,27 +90,39 @@ net::Task<Worker::Runtime> Worker::find_runtime() const {
 net::Task<Worker::Runtime> Worker::prepare(Task task) {
   KR_CO_CHECK(Repository::parse(task.repository));
   KR_CO_CHECK(Digest::parse(task.digest));
+  if (!task.image_id.empty()) KR_CO_CHECK(Digest::parse(task.image_id));
   KR_CO_TRY(Runtime runtime, co_await find_runtime());
   report_.is_other_api = !task.api.empty() && task.api != (runtime.is_docker ? kDocker : kCri);
   if (report_.is_other_api) co_return fail(Code::kUnsupported, "{} has another API than {}", runtime.socket, task.api);
-  auto asking = runtime.is_docker ? docker_has_image({.socket = runtime.socket}, name_of(task))
-                                  : cri_has_image(runtime.socket, name_of(task));
-  KR_CO_TRY(const bool has_image, co_await std::move(asking));
-  watched_ = has_image ? std::nullopt : std::optional(runtime.images);
-  if (!has_image) KR_CO_CHECK(check_space(runtime.images, task.bytes * kSpacePerByte));
+  auto asking = runtime.is_docker
+                    ? docker_has_image({.socket = runtime.socket}, name_of(task))
+                    : cri_has_image(runtime.socket, task.image_id.empty() ? name_of(task) : task.image_id);
+  KR_CO_TRY(runtime.has_image, co_await std::move(asking));
+  watched_ = runtime.has_image ? std::nullopt : std::optional(runtime.images);
+  if (!runtime.has_image) KR_CO_CHECK(check_space(runtime.images, task.bytes * kSpacePerByte));
   co_return runtime;
 }
 
+net::Task<> Worker::pull_with_docker(std::string socket, Task task) const {
+  const DockerEndpoint docker{.socket = std::move(socket)};
+  KR_CO_CHECK(co_await docker_pull(docker, options_.registry + "/" + task.repository, task.digest));
+  // Its response also ends without an error if the engine stops.
+  auto asking = net::with_deadline(kPrepareMax, docker_has_image(docker, name_of(task)), "inspect");
+  KR_CO_TRY(const bool has_image, co_await std::move(asking));
+  if (!has_image) co_return fail(Code::kIo, "Docker ended the pull without the image");
+  co_return Result<>();
+}
+
+/// A pod's imageID is the first of its image's names in alphabetical order, so the name of this pull must not stay.
+net::Task<> Worker::pull_with_cri(std::string socket, Task task) const {
+  KR_CO_CHECK(co_await cri_pull(socket, name_of(task)));
+  auto removing = containerd_remove_name(std::move(socket), name_of(task));
+  co_return co_await net::with_deadline(kPrepareMax, std::move(removing), "remove the temporary name");
+}
+
 net::Task<> Worker::pull(Runtime runtime, Task task, std::promise<Result<>> result) const {
-  const DockerEndpoint docker{.socket = runtime.socket};
-  auto pulling = runtime.is_docker ? docker_pull(docker, options_.registry + "/" + task.repository, task.digest)
-                                   : cri_pull(runtime.socket, name_of(task));
-  Result<> pulled = co_await net::with_deadline(kPullMax, std::move(pulling), "pull");
-  if (pulled && runtime.is_docker) {  // its response also ends without an error if the engine stops
-    const auto has_image = co_await net::with_deadline(kPrepareMax, docker_has_image(docker, name_of(task)), "inspect");
-    if (!has_image) pulled = std::unexpected(has_image.error());
-    if (has_image && !*has_image) pulled = fail(Code::kIo, "Docker ended the pull without the image");
-  }
+  auto pulling = runtime.is_docker ? pull_with_docker(runtime.socket, task) : pull_with_cri(runtime.socket, task);
+  const Result<> pulled = co_await net::with_deadline(kPullMax, std::move(pulling), "pull");
   result.set_value(pulled ? pulled : std::unexpected(pulled.error().within("the runtime's pull failed")));
   co_return Result<>();
 }

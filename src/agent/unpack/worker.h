@@ -37,10 +37,13 @@ class Worker {
     std::string socket;
     bool is_docker = false;
     std::filesystem::path images;  // a directory on the disk that they are unpacked to
+    bool has_image = false;        // that of the task
   };
 
   net::Task<Runtime> find_runtime() const;
   net::Task<Runtime> prepare(Task task);
+  net::Task<> pull_with_docker(std::string socket, Task task) const;
+  net::Task<> pull_with_cri(std::string socket, Task task) const;
   net::Task<> pull(Runtime runtime, Task task, std::promise<Result<>> result) const;
   Result<> check_space(const std::filesystem::path& images, std::uint64_t needed) const;
   std::string name_of(const Task& task) const;

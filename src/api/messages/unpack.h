@@ -20,7 +20,8 @@ struct Task {
   std::string repository{}, digest{};
   std::uint64_t bytes = 0;  // of the blobs, as the registry stores them
   std::string api{};        // the only kind of runtime that may pull it; empty: any
-  void fields(this auto& s, auto each) { KR_SPARSE(id, repository, digest, bytes, api) }
+  std::string image_id{};   // the digest of its configuration; empty: unknown
+  void fields(this auto& s, auto each) { KR_SPARSE(id, repository, digest, bytes, api, image_id) }
 };
 
 struct Report {

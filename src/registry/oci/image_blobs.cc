@@ -48,10 +48,12 @@ struct ImageWalk {
   std::vector<std::string> include;
   std::set<Digest> seen = {};
   std::map<Digest, std::uint64_t> blobs = {};
+  std::set<Digest> configurations = {};
 
   net::Task<> visit_manifest(Reference reference, int depth) {
     KR_CO_TRY(const auto content, co_await source.store->manifest(permit, std::move(reference)));
     KR_CO_TRY(auto manifest, Manifest::parse(content.body, content.media_type));
+    if (!manifest.is_index && !manifest.references.empty()) configurations.insert(manifest.references.front().digest);
     if (manifest.is_index ? platform != kAllPlatforms : !include.empty()) {
       KR_CO_TRY(const auto wanted,
                 manifest.is_index ? entries_for(content.body, platform) : files_for(content.body, include));
@@ -91,6 +93,12 @@ net::Task<std::map<Digest, std::uint64_t>> image_blobs(Interfaces source, conten
   if (walk.blobs.empty() && platform != kAllPlatforms)
     co_return fail(Code::kNotFound, "the index has no image for {}", platform);
   co_return std::move(walk.blobs);
+}
+
+net::Task<std::string> image_id(Interfaces source, content::Permit permit, Reference reference, std::string platform) {
+  ImageWalk walk{source, std::move(permit), std::move(platform), {}};
+  KR_CO_CHECK(co_await walk.visit_manifest(std::move(reference), 0));
+  co_return walk.configurations.size() == 1 ? std::string(walk.configurations.begin()->str()) : std::string();
 }
 
 }  // namespace kraken::registry

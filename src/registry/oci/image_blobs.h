@@ -15,4 +15,8 @@ inline constexpr std::string_view kAllPlatforms = "all";
 net::Task<std::map<Digest, std::uint64_t>> image_blobs(Interfaces source, content::Permit permit, Reference reference,
                                                        std::string platform, std::vector<std::string> include = {});
 
+/// The ID by which a runtime on `platform` knows the image: the digest of its configuration. Empty if an index leaves
+/// the runtime a choice.
+net::Task<std::string> image_id(Interfaces source, content::Permit permit, Reference reference, std::string platform);
+
 }  // namespace kraken::registry

@@ -1,6 +1,8 @@
-"""A mock of a container runtime's CRI image service, on a Unix socket."""
+"""A mock of containerd's CRI image service and of its calls that unpacking uses, on a Unix socket."""
 
 import contextlib
+import json
+import re
 import socket
 import socketserver
 import threading
@@ -27,11 +29,12 @@ class Call(socketserver.BaseRequestHandler):
             while data := self.request.recv(4096):
                 for event in connection.receive_data(data):
                     if isinstance(event, h2.events.RequestReceived):
-                        method = dict(event.headers)[":path"].removeprefix("/runtime.v1.ImageService/")
+                        method = dict(event.headers)[":path"].rpartition("/")[2]
                     elif isinstance(event, h2.events.DataReceived):
                         body += event.data
                     elif isinstance(event, h2.events.StreamEnded):
-                        self.respond(connection, event.stream_id, method, body[max(body.find(b"127."), 0) :].decode())
+                        image = re.search(rb"(127\.|sha256:).*", body)
+                        self.respond(connection, event.stream_id, method, image[0].decode() if image else "")
                 self.request.sendall(connection.data_to_send())
         self.server.open_pulls.discard(self)
 
@@ -41,6 +44,10 @@ class Call(socketserver.BaseRequestHandler):
             message = field(1, field(2, field(1, bytes(runtime.directory))))
         elif method == "ImageStatus":
             message = field(1, b"") if image in runtime.images else b""
+        elif method == "Delete":
+            runtime.images.remove(image)
+        elif method == "Plugins":
+            message = field(1, field(5, field(1, b"root") + field(2, bytes(runtime.directory / "io.containerd.content.v1.content"))))
         elif runtime.hangs:
             runtime.open_pulls.add(self)
             return
@@ -60,7 +67,8 @@ class MockRuntime(socketserver.ThreadingUnixStreamServer):
         path.unlink(missing_ok=True)
         super().__init__(str(path), Call)
         self.directory = path.parent
-        self.images: set[str] = set()
+        self.images: set[str] = set()  # names and IDs
+        self.pulled: list[str] = []
         self.error = ""  # of every pull
         self.hangs = False  # pulls get no response
         self.open_pulls: set[Call] = set()  # those whose client still waits
@@ -70,10 +78,15 @@ class MockRuntime(socketserver.ThreadingUnixStreamServer):
         """Returns the error."""
         name = urllib.parse.urlsplit("//" + image)
         repository, digest = name.path.split("@")
-        status = request("GET", str(name.hostname), int(name.port or 0), f"/v2{repository}/manifests/{digest}", headers={"Accept": ACCEPT}).status
-        if self.error or status != 200:
-            return f'failed to pull and unpack image "{image}": failed to resolve reference "{image}": {self.error or status}'
-        self.images.add(image)
+        response = request("GET", str(name.hostname), int(name.port or 0), f"/v2{repository}/manifests/{digest}", headers={"Accept": ACCEPT})
+        if self.error or response.status != 200:
+            return f'failed to pull and unpack image "{image}": failed to resolve reference "{image}": {self.error or response.status}'
+        manifest = json.loads(response.body)
+        if "manifests" in manifest:  # the last entry is for this host
+            path = f"/v2{repository}/manifests/{manifest['manifests'][-1]['digest']}"
+            manifest = json.loads(request("GET", str(name.hostname), int(name.port or 0), path, headers={"Accept": ACCEPT}).body)
+        self.images |= {image, manifest["config"]["digest"]}
+        self.pulled.append(image)
         return ""
 
     def close(self) -> None:

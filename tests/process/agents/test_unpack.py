@@ -1,12 +1,15 @@
 """`kraken preheat start --unpack` and `kraken runtime unpack`, with a mock runtime. tests/deploy has real ones."""
 
 import contextlib
+import http.server
 import json
 import platform
+import socketserver
 import subprocess
+import threading
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, ClassVar
 
 import pytest
 
@@ -88,7 +91,36 @@ def test_a_job_ends_when_the_runtime_has_the_image(cluster: Production, kraken: 
             assert failures(cluster, "harbor") == {}
             assert "the image is for linux/s390x" in failures(cluster, foreign)[agent.name]
             assert agent.api("GET", "/preload/tags/team-a%2Fapp:own?runtime=containerd").status == 200
-        assert runtime.images == {f"{agent.host}:16000/{REPOSITORY}@{digest}" for digest in (digest_of(index), entries[1]["digest"])}
+        assert runtime.pulled == [f"{agent.host}:16000/{REPOSITORY}@{digest_of(index)}"]  # the preload found its image there
+        assert runtime.images == {digest_of(json.dumps({"os": "linux", "architecture": OWN}).encode())}
+
+
+class MockDocker(http.server.BaseHTTPRequestHandler):
+    """Has no image, and fails every pull."""
+
+    info: ClassVar[dict[str, Any]] = {}
+
+    def do_GET(self) -> None:
+        body = json.dumps(self.info if self.path.endswith("/info") else {"errorDetail": {"message": "layer refused"}}).encode() + b"\n"
+        self.wfile.write(b"HTTP/1.1 %d OK\r\nContent-Length: %d\r\n\r\n%s" % (404 if self.path.endswith("/json") else 200, len(body), body))
+
+    do_POST = do_GET
+
+    def log_message(self, *_: Any) -> None:
+        pass
+
+
+@pytest.mark.cluster(nodes=1, agents=1, max_replica=1)
+def test_dockers_disk_is_that_of_its_image_store(cluster: Production, kraken: str, tmp_path: Path) -> None:
+    (node,), (agent,) = cluster.nodes, cluster.agents
+    push(node, "v1")
+    with contextlib.closing(MockRuntime(tmp_path / "cri")), socketserver.ThreadingUnixStreamServer(str(tmp_path / "docker"), MockDocker) as docker:
+        threading.Thread(target=docker.serve_forever, args=[0.02], daemon=True).start()
+        with unpacking(kraken, agent, tmp_path / "docker"):
+            for status, cause in [(None, "cannot measure"), ([["driver-type", "io.containerd.snapshotter.v1"]], "layer refused")]:
+                MockDocker.info = {"DockerRootDir": str(tmp_path / "absent"), "Driver": "overlayfs", "DriverStatus": status, "Containerd": {"Address": str(tmp_path / "cri")}}
+                assert cause in agent.api("GET", "/preload/tags/team-a%2Fapp:v1?runtime=docker").body.decode()
+        docker.shutdown()
 
 
 @pytest.mark.cluster(nodes=1, agents=2, max_replica=1)
