@@ -22,8 +22,6 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr std::size_t kOutputBytesMax = 16 * 1024;
-
 /// Killed and waited for if it has not ended by then.
 class Child {
  public:
@@ -84,7 +82,8 @@ Result<pid_t> spawn(const std::vector<std::string>& words, int input, int output
 
 }  // namespace
 
-Task<ProgramEnded> run_program(std::vector<std::string> words, std::optional<std::string> input) {
+Task<ProgramEnded> run_program(std::vector<std::string> words, std::optional<std::string> input,
+                               std::size_t output_bytes_max) {
   const UniqueFd input_file(input ? ::memfd_create("kraken-input", MFD_CLOEXEC) : -1);
   if (input) KR_CO_CHECK(file::write_at(input_file.get(), *input, 0));
   std::array<int, 2> ends{};
@@ -102,7 +101,7 @@ Task<ProgramEnded> run_program(std::vector<std::string> words, std::optional<std
     if (ec == asio::error::eof) break;
     if (ec) co_return std::unexpected(net::error_of(ec, words[0]));
     ended.output.append(part, 0, count);
-    if (ended.output.size() > kOutputBytesMax) ended.output.erase(0, ended.output.size() - kOutputBytesMax);
+    if (ended.output.size() > output_bytes_max) ended.output.erase(0, ended.output.size() - output_bytes_max);
   }
   // It has closed its streams, so it ends about now.
   for (;;) {

@@ -16,6 +16,7 @@ struct ProgramEnded {
 
 /// words[0] is looked for in PATH; no shell sees any of them. kNotFound: there is no such program. Whoever cancels the
 /// task kills it. With `input` the program is a filter: it reads that text, and its standard error is discarded.
-Task<ProgramEnded> run_program(std::vector<std::string> words, std::optional<std::string> input = std::nullopt);
+Task<ProgramEnded> run_program(std::vector<std::string> words, std::optional<std::string> input = std::nullopt,
+                               std::size_t output_bytes_max = 16384);
 
 }  // namespace kraken::net

@@ -10,6 +10,7 @@ import threading
 import tomllib
 
 import pytest
+import yaml
 
 CONFIG = "etc/containerd/config.toml"
 HOSTS = "etc/containerd/certs.d/docker.io/hosts.toml"
@@ -31,6 +32,7 @@ class Host:
     def __init__(self, kraken, root, server):
         self.kraken, self.root, self.server = kraken, root, server
         self.agent = f"127.0.0.1:{server.server_port}"
+        self.local = f"localhost:{server.server_port}"
 
     def write(self, path, text):
         (self.root / path).parent.mkdir(parents=True, exist_ok=True)
@@ -150,6 +152,8 @@ def test_a_refusal_changes_nothing(host):
     [
         (HOSTS, '[host."https://ignored-so-far"]', "could activate the mirror"),
         (CONFIG, 'imports = ["absent.toml"]', "cannot read /etc/containerd/absent.toml"),
+        (CONFIG, f'version = 3\n[plugins."{V2}".registry]', "only some versions"),
+        (CONFIG, f'version = 2\n[plugins."{V3}".registry.configs.a.auth]', "only some versions"),
         ("etc/default/docker", "DOCKER_OPTS=--registry-mirror=https://old", "dockerd would not start"),
         ("etc/containers/policy.json", '{"transports": {"docker": {"docker.io/team": [{"type": "signedBy"}]}}}', "requires signatures"),
         ("etc/rancher/k3s/config.yaml", "disable-default-registry-endpoint: true", "only source"),
@@ -171,8 +175,65 @@ def test_a_failed_write_undoes_the_earlier_ones(host):
     assert host.snapshot() == before
 
 
-def mirrored(host):
-    return {path.name for path in (host.root / "etc/containerd/certs.d").iterdir()}
+def mirrored(host, runtime="containerd"):
+    return {path.parent.name for path in (host.root / "etc" / runtime).glob("certs.d/*/hosts.toml") if host.agent in path.read_text()}
+
+
+@pytest.mark.parametrize("is_inline", [False, True])
+def test_the_agents_own_address_escapes_a_default_mirror(host, is_inline):
+    host.write(CONFIG, f'version = 2\n[plugins."{V2}".registry.mirrors."*"]\nendpoint = ["https://site"]\n' if is_inline else WITH_PATH)
+    host.write("etc/containerd/certs.d/_default/hosts.toml", 'server = "https://site"\n')
+    host.write("etc/containers/registries.conf", "")
+    host.write("etc/rancher/k3s/registries.yaml", 'mirrors: {"*": {endpoint: ["https://site"]}}')
+    host.run("configure --yes")
+    host.run("check")
+    url = f"http://{host.local}"
+    if is_inline:
+        assert tomllib.loads(host.read(CONFIG))["plugins"][V2]["registry"]["mirrors"][host.local] == {"endpoint": [url]}
+    else:
+        assert tomllib.loads(host.read(HOSTS.replace("docker.io", host.local))) == {"server": url, "host": {}}
+    assert {"prefix": host.local, "location": host.local, "insecure": True} in tomllib.loads(host.read("etc/containers/registries.conf.d/50-kraken.conf"))["registry"]
+    assert yaml.safe_load(host.read("etc/rancher/k3s/registries.yaml"))["mirrors"][host.local] == {"endpoint": [url]}
+
+
+def test_only_listed_imports_count_and_none_drops_the_config_path(host):
+    drop_in = "etc/containerd/conf.d/site.toml"
+    host.write(CONFIG, "version = 3\n")
+    host.write(drop_in, f'version = 3\n[plugins."{V3}".registry]\nconfig_path = "/etc/unread"\n')
+    host.run("configure --yes")
+    assert "/etc/containerd/certs.d" in host.read(CONFIG) and not (host.root / "etc/unread").exists()
+    host.run("remove --yes")
+
+    host.write(CONFIG, 'imports = ["conf.d/*.toml"]\n' + WITH_PATH)
+    host.write(drop_in, f'version = 2\n[plugins."{V2}".containerd]\ndefault_runtime_name = "gpu"\n')
+    host.run("configure --yes")
+    host.run("check")
+    assert tomllib.loads(host.read(drop_in))["plugins"][V2]["registry"] == {"config_path": "/etc/containerd/certs.d"}
+
+
+@pytest.mark.parametrize(
+    ("daemon", "hub", "expected"),
+    [
+        ({}, "", {"docker.io", "quay.io", "kraken.test", "_default"}),
+        ({"registry-mirrors": ["https://old"]}, "", {"quay.io", "kraken.test", "_default"}),
+        ({"registry-mirrors": ["https://old"]}, '[host."https://site"]\n', {"docker.io", "quay.io", "kraken.test", "_default"}),
+        ({"insecure-registries": ["kraken.test", "plain.test:5000", "127.0.0.0/8"]}, "", {"docker.io", "quay.io", "_default"}),
+        ({"insecure-registries": ["10.0.0.0/8"]}, "", {"docker.io"}),
+    ],
+)
+def test_docker_gets_hosts_files_unless_they_would_hide_its_settings(host, daemon, hub, expected):
+    host.write(CONFIG, WITH_PATH if hub else "")
+    host.write("etc/docker/daemon.json", json.dumps(daemon))
+    if hub:
+        host.write("etc/docker/certs.d/docker.io/hosts.toml", hub)
+    before = host.snapshot()
+    host.run("configure --yes --registry *")
+    host.run("check")
+    assert mirrored(host, "docker") == expected
+    if "_default" in expected:  # It applies to every registry without a directory.
+        assert all((host.root / "etc/docker/certs.d" / name).is_dir() for name in ["docker.io", *daemon.get("insecure-registries", [])[:2]])
+    host.run("remove --yes")
+    assert host.snapshot() == before
 
 
 def test_a_host_follows_the_cluster_and_remembers_its_own_choice(host):
@@ -244,7 +305,7 @@ def test_a_bypass_or_slowdown_that_remains_is_named(host, config, note):
 
 @pytest.mark.parametrize("setting", ["", 'config_path = "/etc/containerd/certs.d:/etc/docker/certs.d"'])
 def test_parallel_unpacking_is_kept_with_dockers_certificates(host, setting):
-    host.write(CONFIG, f'version = 3\n[plugins."{V3}".registry]\n{setting}\n')
+    host.write(CONFIG, f'version = 3\nimports = ["conf.d/*.toml"]\n[plugins."{V3}".registry]\n{setting}\n')
     host.write("etc/containerd/conf.d/fast.toml", PARALLEL)
     host.write("etc/docker/certs.d/private.test:5000/ca.crt", "")
     before = host.snapshot()

@@ -7,6 +7,7 @@
 
 #include "src/api/uber.h"
 #include "tools/doctor/doctor.h"
+#include "tools/doctor/programs.h"
 #include "tools/doctor/unpacking.h"
 #include "tools/runtime/changes.h"
 #include "tools/runtime/selection.h"
@@ -27,6 +28,28 @@ bool awaits_restart(const std::filesystem::path& root, const std::string& main_f
   return !no_socket && !no_file && started < changed;
 }
 
+/// How containerd's own reading of its files differs from ours. Empty if it agrees, or if its program is not here.
+Result<std::string> compare_with_dump(const runtime::HostFiles& files, const std::filesystem::path& root,
+                                      const std::string& main_file, const runtime::ContainerdMirrors& found) {
+  const auto program = find_program(files, "containerd");
+  if (!program || found.registries.empty()) return "";
+  KR_TRY(const auto all, runtime::read_with_imports(files, main_file, false));
+  for (const runtime::ContainerdFile& file : all)
+    for (const std::string& pattern : file.imports())
+      if (root != "/" && pattern.starts_with('/'))
+        return fail(Code::kUnsupported, "`containerd config dump` would not look for {} below --root", pattern);
+  const std::string config = root / main_file.substr(1);
+  KR_TRY(const auto text, output_of({(root / program->substr(1)).string(), "--config", config, "config", "dump"}));
+  runtime::ContainerdFile dump;
+  KR_TRY(dump.settings, runtime::parse_toml("`containerd config dump`", text));
+  dump.plugin = dump.version() >= 3 ? runtime::kImagesPlugin : runtime::kCriPlugin;
+  if (!dump.section()) return "";  // CRI is turned off, as in Docker's packages.
+  if (found.config_path.empty())
+    return found.has_old_mirrors && !dump.is_inline() ? "shows none of the registry.mirrors" : "";
+  if (dump.config_path() == found.config_path) return "";
+  return fmt::format(R"(shows config_path = "{}" instead of "{}")", dump.config_path(), found.config_path);
+}
+
 /// A runtime that was never given the mirror is a note. One that has it and ignores it is a fault.
 Result<> check_containerd(const runtime::HostFiles& files, const std::filesystem::path& root,
                           const std::string& main_file, std::uint16_t port, Findings& findings) {
@@ -37,6 +60,7 @@ Result<> check_containerd(const runtime::HostFiles& files, const std::filesystem
   };
   KR_TRY(const runtime::PullMode mode, runtime::read_pull_mode(files, main_file, false));
   KR_TRY(auto bypasses, runtime::find_bypasses(files, mode, found.registries, port));
+  if (!found.doubt.empty()) bypasses.push_back(found.doubt);
   if (awaits_restart(root, main_file))
     bypasses.push_back(main_file +
                        " has changed since containerd started, so pulls may bypass the agent; restart containerd");
@@ -46,7 +70,13 @@ Result<> check_containerd(const runtime::HostFiles& files, const std::filesystem
     findings.add({Finding::Kind::kGood, "containerd",
                   fmt::format("uses the agent for {}{}", fmt::join(found.registries, ", "), remark), "D44"});
   };
-  if (found.config_path.empty() && found.has_old_mirrors) {
+  const auto difference = compare_with_dump(files, root, main_file, found);
+  if (!difference) findings.skipped("runtime", difference.error().detail);
+  if (difference && !difference->empty()) {
+    add("D40", fmt::format("`containerd config dump` {}, so pulls bypass the agent; keep the registry settings in one "
+                           "table of one file",
+                           *difference));
+  } else if (found.config_path.empty() && found.has_old_mirrors) {
     add_good("");
   } else if (found.config_path.empty()) {
     add("D40", main_file + " sets no config_path, so containerd may ignore all hosts.toml files");
@@ -80,6 +110,10 @@ Result<> check_mirror(const runtime::HostFiles& files, const std::filesystem::pa
   const char* const id = one.name == "docker" ? "D45" : "D46";
   if (text.value_or("").contains(fmt::format(":{}", port))) {
     findings.add({Finding::Kind::kGood, one.name, one.main_file + " names the agent", id});
+  } else if (one.name == "docker" && !files.written(one.name).empty()) {
+    findings.add({Finding::Kind::kNote, one.name,
+                  "only hosts.toml files name the agent; they need version 28 or later with containerd's image store",
+                  id});
   } else {
     findings.add(
         {Finding::Kind::kNote, one.name, one.main_file + " does not name the agent as a mirror", id, kConfigure});

@@ -4,9 +4,7 @@
 #include <array>
 #include <sstream>
 
-#include "src/net/deadline.h"
-#include "src/net/loop.h"
-#include "src/net/program.h"
+#include "tools/doctor/programs.h"
 #include "tools/runtime/containerd_files.h"
 
 namespace kraken::doctor {
@@ -19,20 +17,9 @@ constexpr Version kWithParallelUnpack{2, 2, 0};
 constexpr Version kWithSafeParallelUnpack{2, 2, 3};
 constexpr const char* kStartsGuide = "see docs/guides/faster-starts.md";
 
-/// In the PATH that systemd gives to services.
-std::optional<std::string> find_program(const tools::runtime::HostFiles& files, const std::string& name) {
-  for (const char* directory : {"/usr/local/sbin/", "/usr/local/bin/", "/usr/sbin/", "/usr/bin/", "/sbin/", "/bin/"})
-    if (files.exists(directory + name)) return directory + name;
-  return std::nullopt;
-}
-
 /// From "containerd github.com/containerd/containerd/v2 v2.2.1 COMMIT".
 std::optional<Version> version_of(const std::filesystem::path& program) {
-  net::Loop loop;
-  const auto ended = net::block_on(
-      loop.executor(), net::with_deadline(std::chrono::seconds(5), net::run_program({program.string(), "--version"})));
-  if (!ended || ended->code != 0) return std::nullopt;
-  std::istringstream words(ended->output);
+  std::istringstream words(output_of({program.string(), "--version"}).value_or(""));
   std::string name;
   words >> name >> name >> std::ws;
   if (words.peek() == 'v') words.ignore();

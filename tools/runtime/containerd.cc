@@ -12,7 +12,6 @@ namespace kraken::tools::runtime {
 namespace {
 
 constexpr const char* kHostsDirectory = "/etc/containerd/certs.d";
-constexpr const char* kDockerCertificates = "/etc/docker/certs.d";
 
 /// In containerd 1.x an import replaces a plugin's whole section, and in 2.x it is merged. Either way the last one
 /// wins.
@@ -21,6 +20,8 @@ Result<ContainerdFile> find_registry_settings(const HostFiles& files, const std:
   const ContainerdFile* chosen = &all.front();
   const ContainerdFile* configured = nullptr;
   for (const ContainerdFile& file : all) {
+    if (is_for_edit && !file.misplaced_registry().empty())
+      return fail(Code::kConflict, "{}", file.misplaced_registry());
     if (file.section() && file.plugin != kImagesPlugin) chosen = &file;
     if (!file.is_inline() && file.config_path().empty()) continue;
     if (configured != nullptr && (configured->is_inline() || file.is_inline()))
@@ -44,12 +45,16 @@ Result<> extend_inline_mirrors(ContainerdFile& file, const Mirror& mirror) {
   if (mirror.is_for_all) registries.insert(config::kEveryRegistry);
   if (mirror.is_for_all && mirrors.is_table())
     for (const auto& [registry, entry] : *mirrors.as_table()) registries.emplace(registry.str());
+  const auto set_endpoints = [&](const std::string& registry, const std::vector<std::string>& endpoints) {
+    return set_toml(file.path, file.text, {"plugins", file.plugin, "registry", "mirrors", registry}, "endpoint",
+                    nlohmann::json(endpoints).dump());
+  };
   for (const std::string& registry : registries) {
     const auto endpoints = strings_of(mirrors[mirrors[registry] ? registry : config::kEveryRegistry]["endpoint"]);
-    KR_CHECK(set_toml(file.path, file.text, {"plugins", file.plugin, "registry", "mirrors", registry}, "endpoint",
-                      nlohmann::json(mirror.with_agent(endpoints, registry, true)).dump()));
+    KR_CHECK(set_endpoints(registry, mirror.with_agent(endpoints, registry, true)));
   }
-  return {};
+  const std::string local = mirror.local_registry();
+  return mirrors[local] ? Result<>() : set_endpoints(local, {"http://" + local});
 }
 
 Result<> set_config_path(ContainerdFile& file, const std::string& config_path) {
@@ -80,9 +85,8 @@ Result<> use_hosts_files(const HostFiles& files, ContainerdFile& file, const Pul
                          Edits& edits) {
   std::string config_path = file.config_path();
   if (config_path.empty()) {  // containerd 2 then reads both directories
-    config_path = files.list(kDockerCertificates, "").empty()
-                      ? kHostsDirectory
-                      : fmt::format("{}:{}", kHostsDirectory, kDockerCertificates);
+    config_path = site_directories(files, {kDockerHosts}).empty() ? kHostsDirectory
+                                                                  : fmt::format("{}:{}", kHostsDirectory, kDockerHosts);
     KR_TRY(const std::string dormant, find_site_mirror(files, split_roots(config_path), mirror));
     const auto current = find_registry_settings(files, file.path, false);
     if (!dormant.empty() && (!current || current->config_path().empty()))
@@ -102,6 +106,29 @@ Result<> use_hosts_files(const HostFiles& files, ContainerdFile& file, const Pul
   return {};
 }
 
+/// In containerd 1.x, the last import with a section for CRI drops the config_path of `file`, so it gets that too.
+Result<> repeat_config_path(const HostFiles& files, const std::string& main_file, const ContainerdFile& file,
+                            const Mirror& mirror, Edits& edits) {
+  KR_TRY(const auto all, read_with_imports(files, main_file, true));
+  ContainerdFile last = file;
+  for (const ContainerdFile& one : all)
+    if (one.section() && one.plugin != kImagesPlugin) last = one;
+  if (all.front().version() > 2 || file.plugin == kImagesPlugin || file.config_path().empty() || last.path == file.path)
+    return {};
+  KR_TRY(const toml::table edited, parse_toml(file.path, file.text));
+  const std::string config_path = edited["plugins"][file.plugin]["registry"]["config_path"].value_or("");
+  KR_TRY(const std::string dormant, find_site_mirror(files, split_roots(config_path), mirror));
+  KR_TRY(const ContainerdFile current, find_registry_settings(files, main_file, false));
+  if (!dormant.empty() && current.path != last.path) {
+    edits.notes.push_back(
+        fmt::format("version 1 ignores the agent and {} until you also set config_path in {}", dormant, last.path));
+    return {};
+  }
+  KR_CHECK(set_config_path(last, config_path));
+  edits.files[last.path] = last.text;
+  return {};
+}
+
 }  // namespace
 
 Result<Edits> edit_containerd(const HostFiles& files, const std::string& main_file, const Mirror& mirror) {
@@ -114,6 +141,7 @@ Result<Edits> edit_containerd(const HostFiles& files, const std::string& main_fi
   KR_TRY(const PullMode mode, read_pull_mode(files, main_file, true));
   Edits edits;
   KR_CHECK(file.is_inline() ? extend_inline_mirrors(file, mirror) : use_hosts_files(files, file, mode, mirror, edits));
+  KR_CHECK(repeat_config_path(files, main_file, file, mirror, edits));
   KR_CHECK(edit_snapshotters(files, mode, mirror, edits));
   if (!mode.slowdown().empty()) edits.notes.push_back(mode.slowdown());
   edits.files[file.path] = file.text;
@@ -122,15 +150,19 @@ Result<Edits> edit_containerd(const HostFiles& files, const std::string& main_fi
 
 Result<ContainerdMirrors> read_containerd(const HostFiles& files, const std::string& main_file, std::uint16_t port) {
   KR_TRY(const ContainerdFile file, find_registry_settings(files, main_file, false));
+  KR_TRY(const auto all, read_with_imports(files, main_file, false));
+  KR_TRY(const PullMode mode, read_pull_mode(files, main_file, false));
   ContainerdMirrors found;
+  for (const ContainerdFile& one : all)
+    if (found.doubt.empty()) found.doubt = one.misplaced_registry();
   found.config_path = file.config_path();
   found.has_old_mirrors = file.is_inline();
-  found.may_ignore_list = found.config_path.contains(':') && !file.pulls_locally();
+  found.may_ignore_list = found.config_path.contains(':') && mode.local_pull_key.empty();
   const std::string agent = fmt::format(":{}", port);
   if (const toml::table* mirrors = file.registry()["mirrors"].as_table())
     for (const auto& [registry, entry] : *mirrors)
       for (const std::string& url : strings_of(entry.at_path("endpoint")))
-        if (url.contains(agent)) found.registries.emplace(registry.str());
+        if (url.contains(agent) && !registry.str().ends_with(agent)) found.registries.emplace(registry.str());
   if (found.has_old_mirrors && found.config_path.empty() && !found.registries.empty()) return found;
   for (const std::string& root : split_roots(found.config_path.empty() ? kHostsDirectory : found.config_path)) {
     for (const std::string& directory : files.list(root, "")) {

@@ -53,6 +53,16 @@ bool ContainerdFile::is_inline() const {
   return registry()["mirrors"].is_table() && !registry()["mirrors"].as_table()->empty();
 }
 
+std::string ContainerdFile::misplaced_registry() const {
+  const char* const other = plugin == kImagesPlugin ? kCriPlugin : kImagesPlugin;
+  // When containerd migrates a file, the table of the older plugin replaces that of the newer one.
+  if (version() > 3 || !settings["plugins"][other]["registry"] || (plugin != kImagesPlugin && registry())) return "";
+  return fmt::format(
+      R"({} has [plugins."{}".registry], which only some versions of containerd use in a file of version {}; move its )"
+      R"(settings to [plugins."{}".registry], and delete it)",
+      path, other, version(), plugin);
+}
+
 bool ContainerdFile::pulls_locally() const {
   const auto images = settings["plugins"][kImagesPlugin];
   return images["use_local_image_pull"].value_or(false) || images["discard_unpacked_layers"].value_or(false);
@@ -70,13 +80,11 @@ Result<std::vector<ContainerdFile>> read_with_imports(const HostFiles& files, co
     KR_TRY(file.text, is_for_edit ? files.text_to_edit(file.path) : current.value_or(""));
     KR_TRY(file.settings, parse_toml(file.path, file.text));
     if (file.settings.empty()) file.text += "\nversion = 2\n";  // read by 1.x and 2.x
-    const int version = file.settings["version"].value_or(file.settings.empty() ? 2 : 1);
+    const int version = file.version();
     file.plugin = version >= 3 ? kImagesPlugin : version == 2 ? kCriPlugin : "cri";
     for (const char* plugin : {kCriPlugin, kImagesPlugin})
       if (!all.empty() && version == 1 && !file.section() && file.settings["plugins"][plugin]) file.plugin = plugin;
-    auto imports = strings_of(std::as_const(file.settings)["imports"]);
-    if (all.empty() && version >= 3 && !file.settings["imports"]) imports = {"conf.d/*.toml"};  // the default since 2.2
-    for (const std::string& pattern : imports)
+    for (const std::string& pattern : file.imports())
       for (const std::string& path :
            expand_glob(files, (std::filesystem::path(file.path).parent_path() / pattern).lexically_normal()))
         if (std::ranges::count(paths, path) == 0) paths.push_back(path);

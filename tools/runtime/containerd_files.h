@@ -15,10 +15,14 @@ struct ContainerdFile {
   toml::table settings;  // before any edit
   std::string plugin;
 
+  int version() const { return settings["version"].value_or(settings.empty() ? 2 : 1); }
+  std::vector<std::string> imports() const { return strings_of(settings["imports"]); }
   auto section() const { return settings["plugins"][plugin]; }
   auto registry() const { return section()["registry"]; }
   std::string config_path() const { return registry()["config_path"].value_or(""); }
   bool is_inline() const;
+  /// The cause and the remedy if the file has registry settings of another version's plugin. Empty otherwise.
+  std::string misplaced_registry() const;
   /// Whether this file makes containerd 2.1 and later pull without the transfer service.
   bool pulls_locally() const;
 };

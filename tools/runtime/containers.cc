@@ -90,6 +90,14 @@ void add_agent_mirror(toml::table& entry, const Mirror& mirror) {
   if (site_resolves_tags) sources.push_back(agent(true));
 }
 
+/// Podman, and CRI-O from 1.35 on, use plain HTTP only for a registry whose entry allows it.
+toml::table local_entry(const RegistryEntries& entries, const Mirror& mirror) {
+  const std::string name = mirror.local_registry();
+  toml::table entry = entry_in_effect(entries.contains(name) ? entries : RegistryEntries(), name);
+  if (mirror.is_agent(entry["location"].value_or(""))) entry.insert_or_assign("insecure", true);
+  return entry;
+}
+
 /// Signatures are looked up under the mirror's name, where there are none, and the pull does not fall back.
 Result<> check_signature_policy(const HostFiles& files, const std::string& prefix) {
   for (const char* path : {"/etc/containers/policy.json", "/etc/crio/policy.json"}) {
@@ -126,7 +134,8 @@ Result<Edits> edit_containers(const HostFiles& files, const std::string& main_fi
   for (const char* root : {"/etc/containers/certs.d", "/etc/docker/certs.d"}) {
     for (const std::string& directory : files.list(root, "")) {
       const std::string name = std::filesystem::path(directory).filename();
-      if (name.contains(':') && prefixes.contains(name.substr(0, name.find(':'))) && !before.contains(name))
+      if (files.is_site_directory(directory) && name.contains(':') &&
+          prefixes.contains(name.substr(0, name.find(':'))) && !before.contains(name))
         written[name] = entry_in_effect(before, name);
     }
   }
@@ -152,9 +161,10 @@ Result<Edits> edit_containers(const HostFiles& files, const std::string& main_fi
                   at->first);
     all.push_back(entry);
   }
+  if (!written.contains(mirror.local_registry())) all.push_back(local_entry(before, mirror));
   std::ostringstream text;
   text << toml::table{{"registry", all}} << "\n";
-  if (!all.empty()) edits.files[main_file] = text.str();
+  edits.files[main_file] = text.str();
   return edits;
 }
 

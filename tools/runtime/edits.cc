@@ -9,7 +9,7 @@ namespace kraken::tools::runtime {
 
 bool Mirror::is_agent(std::string_view url) const {
   const std::string host = backend::canonical_host(url);
-  return host == agent() || host == fmt::format("localhost:{}", port) ||
+  return host == agent() || host == local_registry() ||
          host == fmt::format("{}:{}", registry::kDockerHubMirrorHost, port);
 }
 

@@ -24,6 +24,8 @@ struct Mirror {
   std::set<std::string> own;  // names of the cluster itself
 
   std::string agent() const { return fmt::format("127.0.0.1:{}", port); }
+  /// The registry in the names that `kraken runtime unpack` pulls. Its own entry keeps a site's default from applying.
+  std::string local_registry() const { return fmt::format("localhost:{}", port); }
   bool is_agent(std::string_view url) const;
   bool is_own(std::string_view registry) const;
   /// Whether `url` is a site's mirror, rather than the agent or the registry itself.
@@ -56,6 +58,7 @@ Result<Edits> edit_rancher(const HostFiles& files, const std::string& main_file,
 /// How containerd is set up now.
 struct ContainerdMirrors {
   std::string config_path;
+  std::string doubt;  // why some versions of containerd use other settings than these
   bool has_old_mirrors = false;
   bool may_ignore_list = false;      // config_path has several directories, which the transfer service takes for one
   std::set<std::string> registries;  // whose settings name the agent's port

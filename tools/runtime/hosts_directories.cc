@@ -23,14 +23,6 @@ std::string registry_of(const std::string& directory) {
   return name;
 }
 
-std::vector<std::string> site_directories(const HostFiles& files, const std::vector<std::string>& roots) {
-  std::vector<std::string> found;
-  for (const std::string& root : roots)
-    for (const std::string& entry : files.list(root, ""))
-      if (files.is_site_directory(entry)) found.push_back(entry);
-  return found;
-}
-
 /// containerd uses the first directory that exists, and no other.
 std::string directory_in_effect(const HostFiles& files, const std::vector<std::string>& roots,
                                 const std::string& registry) {
@@ -112,11 +104,21 @@ Result<> insert_agent(const std::string& path, std::string& text, const std::str
 
 }  // namespace
 
-Result<> edit_hosts(const HostFiles& files, const std::vector<std::string>& roots, const Mirror& mirror, Edits& edits) {
+std::vector<std::string> site_directories(const HostFiles& files, const std::vector<std::string>& roots) {
+  std::vector<std::string> found;
+  for (const std::string& root : roots)
+    for (const std::string& entry : files.list(root, ""))
+      if (files.is_site_directory(entry)) found.push_back(entry);
+  return found;
+}
+
+Result<> edit_hosts(const HostFiles& files, const std::vector<std::string>& roots, const Mirror& mirror, Edits& edits,
+                    const std::set<std::string>& exempt) {
   std::set<std::string> registries = mirror.registries;
   if (mirror.is_for_all) {
     // _default does not apply to a registry with a directory, and hides the directories of later roots.
     registries.insert(kDefaultHost);
+    registries.insert(exempt.begin(), exempt.end());
     for (const std::string& directory : site_directories(files, roots))
       if (!mirror.is_agent(registry_of(directory))) registries.insert(registry_of(directory));
   }
@@ -124,12 +126,22 @@ Result<> edit_hosts(const HostFiles& files, const std::vector<std::string>& root
     const std::string source = directory_in_effect(files, roots, registry);
     const bool is_in_place = fs::path(source).parent_path() == roots.front() && registry_of(source) == registry;
     const std::string path = (is_in_place ? source : roots.front() + "/" + registry) + kHostsFile;
-    std::string& text = edits.files[path];
+    std::string text;
     if (!source.empty()) {
       KR_TRY(text, settings_in(files, source, !is_in_place));
     }
-    KR_CHECK(insert_agent(path, text, registry, mirror));
+    KR_TRY(const toml::table hosts, parse_toml(path, text));
+    const toml::table* const listed = hosts["host"].as_table();
+    if (!exempt.contains(registry) || (listed != nullptr && !listed->empty())) {
+      KR_CHECK(insert_agent(path, text, registry, mirror));
+    } else if (is_in_place || !mirror.is_for_all) {
+      continue;  // Otherwise it needs a directory, so that our _default does not apply.
+    }
+    edits.files[path] = text;
   }
+  // containerd 1.6 rejects a file without the table `host`.
+  if (const std::string local = mirror.local_registry(); registry_of(directory_in_effect(files, roots, local)) != local)
+    edits.files[roots.front() + "/" + local + kHostsFile] = fmt::format("server = \"http://{}\"\n\n[host]\n", local);
   return {};
 }
 

@@ -59,6 +59,8 @@ Result<Edits> edit_rancher(const HostFiles& files, const std::string& main_file,
     entry["endpoint"] = mirror.with_agent(endpoints, registry, !entry.contains("rewrite"));
     added["mirrors"][registry] = entry;
   }
+  if (const std::string local = mirror.local_registry(); !mirrors.contains(local))
+    added["mirrors"][local] = {{"endpoint", nlohmann::json::array({"http://" + local})}};
   KR_TRY(const std::string text, files.text_to_edit(main_file));
   const auto merged = config::merge_yaml(text, added.dump());
   if (!merged) return std::unexpected(merged.error().within(main_file));

@@ -24,9 +24,10 @@ def test_a_header_selects_the_upstream(cluster: Production, team: str) -> None:
 
 
 def test_doctor_names_bypasses_and_slow_settings(cluster: Production, tmp_path: Path) -> None:
-    def doctor(version: str, config: str, soci: str = "") -> str:
+    def doctor(version: str, config: str, soci: str = "", dump: str = CONFIG) -> str:
         files = {
-            "usr/bin/containerd": f"#!/bin/sh\necho containerd github.com/containerd/containerd {version} commit\n",
+            "usr/bin/containerd": f'#!/bin/sh\n[ $1 = --version ] || exec cat "$0.dump"\necho containerd github.com/containerd/containerd {version} commit\n',
+            "usr/bin/containerd.dump": dump + "# more than 16 KB\n" * 1000,
             "etc/containerd/config.toml": CONFIG + config,
             "etc/containerd/certs.d/docker.io/hosts.toml": '[host."http://127.0.0.1:16000"]\n',
             "etc/soci-snapshotter-grpc/config.toml": soci,
@@ -40,6 +41,10 @@ def test_doctor_names_bypasses_and_slow_settings(cluster: Production, tmp_path: 
 
     (only,) = doctor("1.6.20~ds1", "").splitlines()
     assert "uses the agent" in only
+    (differing,) = doctor("1.6.20~ds1", "", dump=CONFIG.replace("/etc/containerd/certs.d", "")).splitlines()
+    assert "BAD" in differing and 'shows config_path = ""' in differing
+    (leftover,) = doctor("1.6.20~ds1", '[plugins."io.containerd.grpc.v1.cri".registry]\n').splitlines()
+    assert "only some versions" in leftover
     socket = tmp_path / "run/containerd/containerd.sock"
     socket.parent.mkdir(parents=True)
     socket.touch()
