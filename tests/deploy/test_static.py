@@ -115,6 +115,11 @@ def test_the_chart_takes_a_companys_names_labels_and_proxies():
     assert yaml.safe_load(made["ConfigMap", "images-node-0.7.0"]["data"]["node.yaml"])["http"] == {"trusted_proxies": ["10.1.0.0/16"]}
 
 
+def test_only_the_container_that_restarts_the_runtime_is_unconfined():
+    for version, count in {"1.29.0": 0, "1.30.0": 1}.items():
+        assert helm("template", "runtime.restart=true,runtime.unpack=true", "--kube-version", version).stdout.count("type: Unconfined") == count
+
+
 def test_only_the_unpack_container_gets_the_runtimes_socket():
     assert "/run/" not in str(resources("zoneLabel=")["DaemonSet", "-agent"])
     pod = resources("runtime.unpack=true,runtime.name=k3s")["DaemonSet", "-agent"]["spec"]["template"]["spec"]

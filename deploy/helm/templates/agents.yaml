@@ -10,6 +10,12 @@
 {{- $directories := dict "crio" "/var/lib/containers/storage" "k3s" "/var/lib/rancher/k3s/agent/containerd" "rke2" "/var/lib/rancher/rke2/agent/containerd" -}}
 {{- $images := .Values.runtime.dataDirectory | default (get $directories .Values.runtime.name) | default "/var/lib/containerd" -}}
 {{- $worker := dict "Values" .Values "isWorker" true -}}
+{{- $configurer := $worker -}}
+{{- if and $restart (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) -}}
+{{- $context := set (include "kraken.container" $worker | fromYaml).securityContext "appArmorProfile" (dict "type" "Unconfined") -}}
+{{- $configurer = dict "Values" (deepCopy .Values) "isWorker" true -}}
+{{- $_ := set $configurer.Values.agent "securityContext" $context -}}
+{{- end -}}
 {{- $zone := and .Values.zoneLabel (not (dig "agent" "zone" "" .Values.agent.config)) -}}
 apiVersion: apps/v1
 kind: DaemonSet
@@ -27,7 +33,7 @@ spec:
         kubectl.kubernetes.io/default-container: agent
         checksum/config: {{ include "kraken.agentConfig" . | sha256sum }}
         {{- if $restart }}
-        # The default profile forbids signals to the host's processes.
+        # The default profile forbids signals to the host's processes. From Kubernetes 1.30 on, appArmorProfile says the same.
         container.apparmor.security.beta.kubernetes.io/runtime: unconfined
         {{- end }}
         {{- with .Values.agent.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
@@ -74,7 +80,7 @@ spec:
         {{- if ne .Values.runtime.name "none" }}
         # Not an init container: a mirror whose agent does not serve could block the pull of this very image.
         - name: runtime
-          {{- include "kraken.runtimeContainer" $worker | nindent 10 }}
+          {{- include "kraken.runtimeContainer" $configurer | nindent 10 }}
             {{- if or $taint $restart }}
             - {name: socket, mountPath: {{ dir $socket }}, readOnly: true}
             {{- end }}
