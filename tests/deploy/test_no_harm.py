@@ -3,20 +3,17 @@
 Every registry, every site mirror and the cluster have different images under one name, so any mix-up shows."""
 
 import json
-import os
 import re
-import subprocess
 import sys
 
 import pytest
 import yaml
 
+from tests.deploy.containerd import newest_containerd
 from tests.deploy.images import hello_image
 from tests.deploy.sandbox import ADDRESS, Sandbox
-from tests.support.harness import ROOT
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1200), pytest.mark.needs("containerd", "podman", "busybox", "go")]
-NEWEST = "v2.4.3"
 UPSTREAMS = ["docker.io", "quay.test"]
 REGISTRIES = [*UPSTREAMS, "other.test", "private.corp.test", "private.corp.test:5000"]
 HOSTS = {"public": ["registry-1.docker.io", "quay.test", "other.test", "mirror.test"], "private": ["private.corp.test", "private-mirror.test"]}
@@ -65,6 +62,10 @@ CONTAINERD = {
         },
         ["quay.test"],
     ),
+    "replacing-import": (
+        {MAIN: HEAD + 'imports = ["/etc/containerd/gpu.toml"]\n' + ONE_PATH, "containerd/gpu.toml": "version = 2\n" + PLUGIN},
+        UPSTREAMS,
+    ),
     "k3s": ({K3S: 'mirrors:\n  "*": {endpoint: ["https://mirror.test"]}\n  quay.test: {endpoint: ["https://quay.test"]}\n'}, ["quay.test"]),
 }
 PODMAN = {
@@ -90,19 +91,12 @@ DOCKER = {
 VERSION_3 = HEAD.replace("= 2", "= 3") + '[plugins."io.containerd.cri.v1.runtime".cni]\nbin_dirs = ["/run/cni"]\n'
 NEWEST_ONLY = {
     "version-3": ({MAIN: VERSION_3, "docker/certs.d/private.corp.test/ca.crt": CA}, UPSTREAMS),
+    "unread-import": ({MAIN: VERSION_3, "containerd/conf.d/unread.toml": "version = 3\n" + ONE_PATH.replace(CRI, IMAGES)}, UPSTREAMS),
     "eks-version-3": ({MAIN: VERSION_3 + f"[{IMAGES}]\ndiscard_unpacked_layers = true\n" + TWO_PATHS.replace(CRI, IMAGES)}, UPSTREAMS),
     "ignored-mirror": ({MAIN: HEAD + PLUGIN + TWO_PATHS, f"{CERTS}/quay.test/hosts.toml": '[host."https://mirror.test"]'}, []),
 }
 SHAPES = {"containerd": CONTAINERD, "newest": CONTAINERD | NEWEST_ONLY, "podman": PODMAN, "docker": DOCKER}
 GRPC = "curl -s --http2-prior-knowledge --unix-socket /run/containerd/containerd.sock -H Content-Type:application/grpc -D- localhost/runtime.v1.ImageService"
-
-
-def newest_containerd():
-    directory = ROOT / f"build/tools/containerd-{NEWEST}"
-    if not (directory / "containerd").exists():
-        command = ["go", "install", "-gcflags=all=-N -l", f"github.com/containerd/containerd/v2/cmd/containerd@{NEWEST}"]
-        subprocess.run(command, env={**os.environ, "GOBIN": str(directory), "CGO_ENABLED": "0"}, check=True)
-    return directory / "containerd"
 
 
 @pytest.fixture(scope="module")
@@ -130,7 +124,7 @@ def pull_all(site, runtime, meanwhile=":"):
     if runtime == "docker":
         script += "dockerd --bridge none --iptables=false -s vfs &>daemon.log & daemon=$!; until docker ps &>/dev/null; do kill -0 $daemon; sleep 0.2; done\n"
     elif runtime != "podman":
-        script += f"""{newest_containerd() if runtime == "newest" else runtime} &>daemon.log & daemon=$!
+        script += f"""{newest_containerd() / "containerd" if runtime == "newest" else runtime} &>daemon.log & daemon=$!
             until head -c 5 /dev/zero | {GRPC}/ListImages --data-binary @- -o /dev/null | grep 'grpc-status: 0'; do kill -0 $daemon; sleep 0.1; done\n"""
     for i, registry in enumerate(REGISTRIES):
         image = f"{registry}/team/app:v1"

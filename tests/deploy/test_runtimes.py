@@ -6,6 +6,7 @@ import shlex
 
 import pytest
 
+from tests.deploy.containerd import newest_containerd
 from tests.deploy.hosts import boot, write_env
 from tests.deploy.images import hello_image
 from tests.deploy.sandbox import ADDRESS
@@ -25,7 +26,10 @@ def start_hub(sandbox):
     sandbox.environment["SSL_CERT_FILE"] = sandbox.directory / "hub/ca.crt"
 
 
-def test_pulls_use_the_swarm_and_fall_back(sandbox, deb):
+@pytest.mark.parametrize("version", ["debian", "newest"])
+def test_pulls_use_the_swarm_and_fall_back(sandbox, deb, version):
+    if version == "newest":
+        sandbox.path.insert(1, newest_containerd())
     node, agent = boot(sandbox, deb, 2)
     write_env(sandbox, [node], REGISTRY_NAMES="docker.io")
     sandbox.run(f"./scripts/production_deploy.sh; scp {deb} {agent}:")

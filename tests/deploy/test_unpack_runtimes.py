@@ -1,17 +1,24 @@
 """Preheat unpacks into real runtimes, and reports the truth when it cannot. test_kubernetes.py has the kubelet."""
 
 import json
+import re
 
 import pytest
 
+from tests.deploy.containerd import newest_containerd
 from tests.deploy.hosts import boot, write_env
 from tests.deploy.images import hello_image
 from tests.support.harness import digest_of
 from tests.support.harness.peers import field
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("containerd", "runc", "busybox")]
-NAME = "kraken.test/team/app"
+NAME = "registry.test/team/app"  # sorts after localhost
 CRI = "curl -s --http2-prior-knowledge --unix-socket /run/containerd/containerd.sock -H Content-Type:application/grpc -D- -o /dev/null --data-binary @request"
+SETTINGS = """version = 2
+disabled_plugins = ["io.containerd.internal.v1.opt"]
+[plugins."io.containerd.grpc.v1.cri".registry]
+config_path = "/etc/containerd/certs.d"
+"""
 START = {"containerd": "exec containerd", "docker": "exec dockerd --bridge none --iptables=false"}
 
 
@@ -31,16 +38,21 @@ def with_other_platform(layout):
     return layout
 
 
-@pytest.mark.parametrize("runtime", ["containerd", pytest.param("docker", marks=pytest.mark.needs("dockerd"))])
+@pytest.mark.timeout(1800)
+@pytest.mark.parametrize("runtime", ["containerd", "newest", pytest.param("docker", marks=pytest.mark.needs("dockerd"))])
 def test_a_preheated_image_starts_without_its_layers(sandbox, runtime):
+    if runtime == "newest":
+        sandbox.path.insert(1, newest_containerd())
+        runtime = "containerd"
     run, name = sandbox.run, NAME if runtime == "containerd" else "127.0.0.1:16000/team/app"
 
     def preheat(tag, code=0):
         return run(f"(sleep 3; curl -sX POST localhost:16002/x/heartbeat) & kraken preheat start team/app:{tag} --agents host --unpack", code=code)
 
-    sandbox.write("node.yaml", json.dumps({"raft": {"shards": 2}, "registry": {"names": ["kraken.test"]}}))
+    sandbox.write("node.yaml", json.dumps({"raft": {"shards": 2}, "registry": {"names": ["registry.test"]}}))
     sandbox.write("agent.yaml", json.dumps({"cluster": {"hosts": ["127.0.0.1"]}, "agent": {"label": "host"}}))
-    sandbox.write("/etc/containerd/config.toml", 'version = 2\ndisabled_plugins = ["io.containerd.internal.v1.opt"]\n')
+    sandbox.write("/etc/containerd/config.toml", SETTINGS)
+    sandbox.write("/etc/containerd/certs.d/_default/hosts.toml", 'server = "http://127.0.0.1:1"\n[host."http://127.0.0.1:1"]\n')
     for role in ("node", "agent"):
         sandbox.start(role, f"kraken {role} --config {role}.yaml")
     sandbox.start("unpack", "kraken runtime unpack")
@@ -64,6 +76,9 @@ def test_a_preheated_image_starts_without_its_layers(sandbox, runtime):
         message = field(1, field(1, f"{name}:v1".encode()))
         (sandbox.directory / "request").write_bytes(len(message).to_bytes(5) + message)
         assert "hello" in run(f"{CRI} localhost/runtime.v1.ImageService/PullImage | grep 'grpc-status: 0'; ctr -n k8s.io run --rm {name}:v1 app")
+        run(f"{CRI.replace('/dev/null', 'status')} localhost/runtime.v1.ImageService/ImageStatus")
+        assert re.findall(rb"[a-z][\w.:]*/team/app@", (sandbox.directory / "status").read_bytes())[0].endswith(f"{name}@".encode())
+        assert "localhost" not in run("ctr -n k8s.io images ls -q")
     assert "blocked" in preheat("v1", code=1)
 
     run(f"head -c $(($(df -B1 --output=avail /var/lib/{runtime} | tail -1) - 20000000)) /dev/zero >/var/lib/{runtime}/filler")
@@ -82,7 +97,7 @@ def test_the_ssh_deployment_turns_the_service_on_and_off(sandbox, deb):
     sandbox.run(f"scp /usr/bin/{{containerd,ctr}} {agent}:")
     agent.run("sudo mount --mkdir -t tmpfs tmpfs /var/lib/containerd; sudo systemd-run -p Type=notify $PWD/containerd; sudo systemctl restart kraken-agent")
     sandbox.wait(f"KRAKEN_CERT=state/pki/admin kraken preheat start app:v1 --agents all --unpack --host {node}")
-    assert "localhost:16000/app@" in agent.run("sudo ./ctr -n k8s.io images ls -q")
+    assert re.fullmatch(r"sha256:\w+\n", agent.run("sudo ./ctr -n k8s.io images ls -q"))
 
     write_env(sandbox, [node], [agent])
     sandbox.run("./scripts/production_deploy.sh")

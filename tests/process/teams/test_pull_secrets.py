@@ -1,19 +1,16 @@
 """Each client gets what the upstream allows its own pull secret."""
 
 import json
-import os
-import shutil
 import subprocess
 from pathlib import Path
 
 import pytest
 
 from bench.fleet import containerd
-from tests.support.harness import ROOT, digest_of, random_bytes, request, require_program, wait_for
+from tests.deploy.containerd import newest_containerd
+from tests.support.harness import digest_of, random_bytes, request, require_program, wait_for
 from tests.support.harness.access import basic, bearer
 from tests.support.harness.private_registry import password_of
-
-CONTAINERD_2 = "github.com/containerd/containerd/v2@v2.4.3"
 
 
 @pytest.mark.cluster(nodes=3, agents=2)
@@ -101,23 +98,12 @@ def test_privacy_outlasts_restarts_outages_and_the_configuration(site):
     assert len(readable()) == 4
 
 
-def newest_containerd():
-    """Built from its Go module."""
-    program = ROOT / "build/tools" / CONTAINERD_2.split("@")[1] / "containerd"
-    if not program.exists():
-        source = json.loads(subprocess.check_output([require_program("go"), "mod", "download", "-json", CONTAINERD_2]))["Dir"]
-        shutil.copytree(source, program.parent / "source", copy_function=shutil.copyfile, ignore=shutil.ignore_patterns("vendor"), dirs_exist_ok=True)
-        command = ["go", "build", "-mod=mod", "-gcflags=all=-N -l", "-o", program, "./cmd/containerd"]
-        subprocess.run(command, cwd=program.parent / "source", env=os.environ | {"CGO_ENABLED": "0"}, check=True)
-    return str(program)
-
-
 @pytest.mark.long
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("scheme", ["Basic", "Bearer"])
 @pytest.mark.parametrize("version", ["debian", "newest"])
 def test_containerd_pulls_with_each_teams_secret(site, scheme, version):
-    program = newest_containerd() if version == "newest" else require_program("containerd")
+    program = str(newest_containerd() / "containerd") if version == "newest" else require_program("containerd")
     upstream = site.add_private_registry(scheme)
     agent = site.start().agents[0]
     layers = {team: containerd.archive(100_000) for team in ("red", "blue")}
