@@ -25,7 +25,7 @@ std::vector<std::string> RegistryBackend::hosts() const {
 Fields fields(RegistryBackend& registry) {
   return {
       {"address", as::text(registry.address), "The registry, as `[http://]HOST[:PORT][/PREFIX]`."},
-      {"timeout", as::duration(registry.timeout), "Time until a response must begin; 0 is 30s."},
+      {"timeout", as::duration(registry.timeout), "Time until a response must begin; 0 is 30s, and 5m for a layer."},
       {"strip_prefix", as::text(registry.strip_prefix), "Prefix removed from repository names."},
       {"aliases", as::separated(as::list(registry.aliases)), "Other hosts by which `?ns=` selects this upstream."},
       {"keep_deleted_tags", as::flag(registry.keep_deleted_tags), "Keep serving tags that the upstream has deleted."},

@@ -7,7 +7,7 @@ namespace kraken::config {
 /// `registry_blob` and `registry_tag`: another registry, from which is read.
 struct RegistryBackend {
   std::string address;  // [scheme://]host[:port][/repository prefix]
-  Duration timeout{};   // without an answer; 0: 30 s
+  Duration timeout{};   // without an answer; 0: 30 s, and 5 min for a layer
   std::string strip_prefix;
   std::vector<std::string> aliases;  // other hosts by which `?ns=` selects it
   std::string username;

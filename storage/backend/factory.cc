@@ -266,7 +266,7 @@ Result<Registry::Options> registry_options(const config::RegistryBackend& settin
                                        ? "https://index.docker.io/v1/"
                                        : http::host_line(host, port, scheme == "https")};
   KR_TRY(options.realms, config::HostList::parse(settings.realms));
-  if (settings.timeout > Duration::zero()) options.timeout = settings.timeout;
+  if (settings.timeout > Duration::zero()) options.timeout = options.blob_timeout = settings.timeout;
   OfType files{.certificate = settings.certificate,
                .key = settings.key,
                .passphrase = settings.passphrase,

@@ -50,6 +50,8 @@ struct BackendAccess {
   net::Workers& workers;
   net::Executor executor;  // on which imports run
   Duration upstream_ttl{};
+  /// Has other nodes resolve a tag at an upstream that this one cannot use. The error is this node's own.
+  std::function<net::Task<Digest>(QualifiedTag, Error)> ask_other_nodes = {};
 };
 
 struct TagRead {

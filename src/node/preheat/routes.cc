@@ -213,7 +213,8 @@ net::Task<> take_notification(bool unpacks, Service& service, Exchange& exchange
     const PushEvent push{is_word(id, "-_") ? id : "", member_text(target, "tag")};
     const auto job = co_await start_job(service, head, request, push);
     if (job) continue;
-    if (job.error().code != Code::kInvalidArgument && job.error().refused != Refused::kObject)
+    if (job.error().code != Code::kInvalidArgument && job.error().refused != Refused::kObject &&
+        !job.error().is_withheld())
       co_return std::unexpected(job.error());
     log::warn("preheat.event_skipped", "error=\"{}\"", job.error().detail);
   }

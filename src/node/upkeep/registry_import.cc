@@ -66,7 +66,8 @@ bool means_absent_list(const Error& error) { return error.code == Code::kNotFoun
 
 bool is_transient(const Error& error) {
   // A rejected login is an outage of the upstream, and says nothing about the image.
-  if (error.code == Code::kDenied) return error.is_refusal() && error.refused != Refused::kObject;
+  if (error.code == Code::kDenied)
+    return error.is_refusal() && error.refused != Refused::kObject && !error.is_withheld();
   return error.code != Code::kCancelled && (error.retryable() || error.code == Code::kOutcomeUnknown);
 }
 
