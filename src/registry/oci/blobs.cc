@@ -112,7 +112,7 @@ net::Task<> Handlers::head_blob(http::Exchange& exchange, Repository repository,
   if (!bytes) {
     auto answer = blob_refused(exchange, bytes.error());
     if (answer.status == 404 && bytes.error().retry_after_s > 0)
-      answer.headers.add("Warning", warning_of("the backend of this repository could not be checked"));
+      answer.headers.add("Warning", warning_of(kUnconfirmedAbsence));
     co_return co_await send(exchange, std::move(answer));
   }
   auto headers = blob_headers(exchange, digest);

@@ -112,7 +112,7 @@ net::Task<> Handlers::get_manifest(http::Exchange& exchange, Repository reposito
     // Clients send HEAD before a push, and give up on anything but 200 or 404. What has an upstream is mostly pulled.
     if (is_head && (!store.has_upstream(repository) || purpose_of(exchange.request()) == ReadPurpose::kPush) && (co_await store.is_absent_locally(permit, reference)).value_or(false)) {
       auto answer = manifest_unknown(repository.str(), exchange.param(1));
-      answer.headers.add("Warning", warning_of("the backend of this repository could not be checked"));
+      answer.headers.add("Warning", warning_of(kUnconfirmedAbsence));
       co_return co_await send(exchange, std::move(answer));
     }
     co_return co_await send(exchange, answer_of(content.error(), kManifestErrors));
