@@ -85,7 +85,7 @@ void PinnedImages::filter(Records& records) const {
 
 net::Task<std::vector<std::string>> complete_pins(Job& job) {
   std::vector<std::string> incomplete;
-  if (job.cluster.catalog.importer() == nullptr) co_return incomplete;
+  if (!job.cluster.catalog.has_backends()) co_return incomplete;
   job.progress = {.phase = "completing pinned images"};
   KR_CO_TRY(const auto pins, co_await tasks::list_pins(job.metadata));
   std::vector<std::string> names(pins.begin(), pins.end());

@@ -53,6 +53,8 @@ std::vector<std::string> Catalog::remotes_of(const Change& change) const {
   return policy_.remotes ? policy_.remotes(change) : std::vector<std::string>();
 }
 
+bool Catalog::has_backends() const { return importer_ && importer_->has_backends(); }
+
 bool Catalog::has_upstream(const Repository& repository) const {
   return importer_ && importer_->has_upstream(repository);
 }

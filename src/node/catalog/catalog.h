@@ -136,6 +136,8 @@ class Catalog {
   /// Returns the write-back of a push with these tags. `remotes_of` gives its other tasks.
   state::TagTasks tasks_of(const Repository& repository, const std::vector<TagName>& pushed) const;
   std::vector<std::string> remotes_of(const Change& change) const;
+  /// Whether the node has had a backend or a mirror since its start. A reload can turn it true.
+  bool has_backends() const;
   /// Whether the cluster caches the repository from a backend that it only reads.
   bool has_upstream(const Repository& repository) const;
   /// kDenied: the name belongs to an upstream.
@@ -143,7 +145,7 @@ class Catalog {
 
   std::string cluster_id() const { return metadata_.options().cluster->cluster_id(); }
   metadata::Client& metadata() const { return metadata_; }
-  /// Returns null without backends.
+  /// Returns null without a BackendAccess. A node always gives one.
   BackendImporter* importer() const { return importer_.get(); }
 
  private:
@@ -159,7 +161,7 @@ class Catalog {
   const Bodies bodies_;
   const Policy policy_;
   TtlCache<std::string> image_types_{CacheKind::kImageTypes};  // the media types of images, by digest
-  // These are null without backends.
+  // These are null without a BackendAccess.
   std::unique_ptr<UpstreamLists> lists_;
   std::unique_ptr<BackendNames> names_;
   std::unique_ptr<BackendImporter> importer_;

@@ -42,15 +42,14 @@ net::Task<TagFound> find_tag(Catalog& catalog, Repository repository, TagName ta
 
 net::Task<TagFound> follow_backend(Catalog& catalog, Repository repository, TagName tag, TagFound found,
                                    Intent intent) {
-  BackendImporter* const importer = catalog.importer();
-  if (importer == nullptr || found.tombstone) co_return found;
+  if (!catalog.has_backends() || found.tombstone) co_return found;
   if (found.row && (intent == Intent::kChange || !found.row->provenance.is_imported())) co_return found;
   // A loaded image came with all its signatures, and its upstream may be out of reach.
   if (const auto subject = metadata::subject_of(tag.str()); subject && !found.row) {
     const auto image = co_await catalog.metadata().manifests.get(repository, *subject, Read::kLocal);
     if (image && image->row && image->row->provenance.is_loaded()) co_return found;
   }
-  co_return co_await importer->tag(std::move(repository), std::move(tag), std::move(found), intent);
+  co_return co_await catalog.importer()->tag(std::move(repository), std::move(tag), std::move(found), intent);
 }
 
 net::Task<ManifestFound> find_manifest(Catalog& catalog, Repository repository, Digest digest, Intent intent,
@@ -118,13 +117,13 @@ net::Task<metadata::ImageParts> parts_of(Catalog& catalog, Repository repository
 }
 
 net::Task<> prepare_tag_change(Catalog& catalog, Repository repository, TagName tag) {
-  if (catalog.importer() != nullptr)
+  if (catalog.has_backends())
     KR_CO_CHECK(co_await find_tag(catalog, std::move(repository), std::move(tag), Intent::kChange));
   co_return Result<>();
 }
 
 net::Task<> prepare_manifest_delete(Catalog& catalog, Repository repository, Digest digest) {
-  if (catalog.importer() == nullptr) co_return Result<>();
+  if (!catalog.has_backends()) co_return Result<>();
   KR_CO_TRY(const auto found, co_await find_manifest(catalog, repository, digest, Intent::kChange));
   if (!found.row) co_return Result<>();
   const bool may_be_protected = found.row->push.is_import() && catalog.protection(repository, std::nullopt).from_delete;

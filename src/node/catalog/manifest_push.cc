@@ -100,16 +100,15 @@ net::Task<bool> try_add_ref(Catalog& catalog, state::AddRef command, Sizes& size
   if (!outcome->done()) co_return std::unexpected(state::error_of(*outcome, "reference to " + command.digest.str()));
   if (is_import || !outcome->blob) co_return true;
   sizes[command.digest] = outcome->blob->size;
-  if (catalog.importer() == nullptr) co_return !metadata::is_lost(*outcome->blob);
+  if (!catalog.has_backends()) co_return !metadata::is_lost(*outcome->blob);
   co_return metadata::is_secured(*outcome->blob, catalog.backing(command.ref.repository, std::nullopt).blobs);
 }
 
 // Clients skip the upload of a blob that HEAD found in a backend, so it is fetched here.
 net::Task<bool> add_ref(Catalog& catalog, state::AddRef command, Sizes& sizes) {
   KR_CO_TRY(const bool is_added, co_await try_add_ref(catalog, command, sizes));
-  BackendImporter* const importer = catalog.importer();
-  if (is_added || importer == nullptr) co_return is_added;
-  const auto fetched = co_await importer->blob(command.ref.repository, command.digest);
+  if (is_added || !catalog.has_backends()) co_return is_added;
+  const auto fetched = co_await catalog.importer()->blob(command.ref.repository, command.digest);
   if (!fetched && fetched.error().code == Code::kNotFound) co_return false;
   if (!fetched) co_return begin_again(fetched.error(), "blob " + command.digest.str());
   co_return co_await try_add_ref(catalog, std::move(command), sizes);

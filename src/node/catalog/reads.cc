@@ -219,7 +219,7 @@ net::Task<metadata::TagHistory> Catalog::history(QualifiedTag name) {
 }
 
 net::Task<bool> Catalog::is_absent_locally(Repository repository, content::Reference reference) {
-  if (!importer_) co_return false;
+  if (!has_backends()) co_return false;
   if (const auto* const name = std::get_if<TagName>(&reference)) {
     KR_CO_TRY(const auto found, co_await net::with_deadline(kRecheckTimeout, metadata_.tags.get(repository, *name)));
     co_return !found.row;

@@ -90,7 +90,7 @@ net::Task<bool> Runner::raise() {
   }
   add_for_led_shards("walk", std::bind_front(walk_unless_references_lost, std::cref(deps_)));
   add_for_led_shards("usage", [this](ShardId shard) { return to_its_end(count_manifests(deps_.client, shard)); });
-  if (deps_.catalog.importer() != nullptr)
+  if (deps_.catalog.has_backends())
     add_for_led_shards("elsewhere",
                        [this](ShardId shard) { return to_its_end(import_elsewhere(deps_.catalog, shard)); });
   scope_.add(until_done("migrations.marks", 10s, [this] { return drop_default_marks(deps_.client); }));

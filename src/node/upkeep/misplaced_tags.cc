@@ -25,6 +25,7 @@ net::Task<> MisplacedTags::scan_if_due() {
   constexpr Duration kRestMin = std::chrono::minutes(1);
   constexpr Duration kRestMax = std::chrono::hours(6);
   constexpr int kRestPerScan = 1000;
+  if (!backends_.is_used()) co_return Result<>();
   const MonotonicTime began = system_clock().monotonic();
   if (began < scan_at_) {
     KR_CO_TRY(const bool is_outdated, co_await has_any_gone());

@@ -78,7 +78,7 @@ net::Task<> PinKeeper::complete_all() {
 net::Task<> PinKeeper::complete(std::string pin) {
   KR_CO_TRY(const auto name, ImageName::parse(pin));
   KR_CO_TRY(const auto root, co_await resolve_image(metadata_, name));
-  if (!root || catalog_.importer() == nullptr) co_return Result<>();
+  if (!root || !catalog_.has_backends()) co_return Result<>();
   Result<> result;
   if (const std::string key = name.repository.str() + root->str(); !imported_.find(key, system_clock().wall())) {
     result = co_await import_pinned(catalog_, name.repository, *root);

@@ -112,7 +112,7 @@ net::Task<void> BackendCache::write_back_now(Digest digest, std::string name) {
 }
 
 net::Task<void> BackendCache::refresh(std::string name, Digest digest, Duration patience) {
-  if (options_.backends == nullptr) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
+  if (!options_.has_backends()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
   const auto patience_ms = static_cast<std::uint64_t>(patience / std::chrono::milliseconds(1));
   const auto request = api::kBetweenNodes.refresh({digest, name, patience_ms});
   Turns turns = turns_of(fetchers(digest), name);
@@ -214,8 +214,7 @@ net::Task<std::vector<BackendCache::Location>> BackendCache::locations(std::stri
 }
 
 net::Task<void> BackendCache::refresh_now(std::string name, Digest digest, std::shared_ptr<Run> run) {
-  if (options_.backends == nullptr)
-    co_return fail(Code::kUnsupported, "node {} has no backends configured", options_.self);
+  if (!options_.has_backends()) co_return fail(Code::kUnsupported, "node {} has no backends configured", options_.self);
   KR_CO_TRY(const auto found, co_await metadata_.blobs.get(digest));
   if (found.readable()) {
     if (const auto repository = Repository::parse(name); repository && metadata_.members_only())
@@ -296,7 +295,7 @@ net::Task<void> BackendCache::check_losses() {
 }
 
 net::Task<bool> BackendCache::is_only_elsewhere(Digest digest) {
-  if (options_.backends == nullptr) co_return false;
+  if (!options_.has_backends()) co_return false;
   auto found = co_await metadata_.blobs.get(digest, false, metadata::Read::kLocal);
   if (found && !found->readable()) found = co_await metadata_.blobs.get(digest);
   if (!found || !found->readable()) co_return found.has_value();
@@ -304,7 +303,7 @@ net::Task<bool> BackendCache::is_only_elsewhere(Digest digest) {
 }
 
 net::Task<void> BackendCache::plan_write_back(std::string name, Digest digest) {
-  if (options_.backends == nullptr) co_return Result<>();
+  if (!options_.has_backends()) co_return Result<>();
   // Eviction goes by a blob's repositories, and an upload that was skipped has not recorded this one.
   if (auto repository = Repository::parse(name); repository && !metadata_.members_only())
     KR_CO_CHECK(co_await metadata_.propose(metadata::state::Mount{digest, *std::move(repository)}));

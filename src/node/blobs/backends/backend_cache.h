@@ -63,7 +63,7 @@ class BackendCache : public Component {
   /// Whether a backend keeps blobs of this namespace. Here and above, the empty name stands for every repository that
   /// uses the blob.
   bool is_backed(std::string_view name) const {
-    return name.empty() ? options_.backends != nullptr : place_of(name) != nullptr;
+    return name.empty() ? options_.has_backends() : place_of(name) != nullptr;
   }
   /// Whether no node has it, while a backend may.
   net::Task<bool> is_only_elsewhere(Digest digest);

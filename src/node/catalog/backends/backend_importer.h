@@ -33,6 +33,7 @@ class BackendImporter {
         upstream_ttl_(access.upstream_ttl),
         scope_(access.workers, access.executor, net::StopStage::kLast) {}
 
+  bool has_backends() const { return backends_.is_used(); }
   /// `known` is absent or imported. Returns what the tag is now.
   net::Task<TagFound> tag(Repository repository, TagName tag, TagFound known, Intent intent);
   /// The upstream's value, whatever the catalog has. kNotFound.
