@@ -63,7 +63,7 @@ admin::Reason Health::why_not_ready() const {
     if (std::string why = admittance.why_not_admitting(); !why.empty()) return {"access", std::move(why)};
     for (const FullDisk& disk : full_disks())
       if (disk.others_have_room) return disk.reason("", fmt::format(": {}", disk.instead));
-    return {"backend", external_.backend_health ? external_.backend_health->not_ready() : std::string()};
+    return {"backend", external_.backend_health->not_ready()};
   }
   std::string absent;
   for (const group::PeerStatus& peer : metadata_.groups->peers()) {
@@ -145,7 +145,7 @@ RaisedProblems Health::find_problems() const {
   if (const Outcomes rejected = rejected_agents_.recent(); rejected.keeps_failing())
     found.push_back(
         {ProblemCode::kAgentsRefused, "this node rejects agents' certificates: " + rejected.commonest_error()});
-  if (external_.backends) add_unusable_backends(found);
+  add_unusable_backends(found);
   return found;
 }
 
@@ -203,8 +203,7 @@ admin::Condition Health::condition() const {
   out.notes = metadata_.teams->notes();
   if (const std::string_view paused = metadata_.why_deletion_waits(); !paused.empty()) out.notes.emplace_back(paused);
   out.is_open = config_.access.open && !metadata_.admittance->is_shut_out();
-  if (std::string note = external_.backends ? storage_.misplaced_tags->note() : ""; !note.empty())
-    out.notes.push_back(std::move(note));
+  if (std::string note = storage_.misplaced_tags->note(); !note.empty()) out.notes.push_back(std::move(note));
   return out;
 }
 

@@ -70,9 +70,9 @@ bool is_console_page(const http::Route& route) {
 /// browser omit Accept-Encoding.
 bool is_from_agent(const http::Headers& headers) { return headers.has(http::kTimeoutHeader) && !headers.has("Accept-Encoding"); }
 
-/// A pushed image under an upstream's name may be private. Both pointers are null without backends.
+/// A pushed image under an upstream's name may be private.
 net::Task<bool> is_public_upstream(const backend::Backends* backends, const tasks::MisplacedTags* misplaced, Repository repository) {
-  if (backends == nullptr || !backends->is_public(repository)) co_return false;
+  if (!backends->is_public(repository)) co_return false;
   KR_CO_TRY(const bool has_pushed, co_await misplaced->are_in(std::move(repository)));
   co_return !has_pushed;
 }
@@ -138,12 +138,12 @@ void Servers::add_admin_routes(http::Router& router) {
                                .administers_any = [this](const http::RequestHead& head) { return runtime_.gate && runtime_.gate->administers_any(head); }});
   admin::add_status_routes(router, status_);
   admin::TaskDeps tasks{.metadata = metadata_.client.get(), .repair = jobs_.backend_repair.get(), .runner = jobs_.runner.get()};
-  if (jobs_.write_back) tasks.backend_of = [this](const metadata::state::TaskRow& row) { return jobs_.write_back->backend_of(row); };
+  tasks.backend_of = [this](const metadata::state::TaskRow& row) { return jobs_.write_back->backend_of(row); };
   admin::add_task_routes(router, std::move(tasks));
   admin::add_collection_routes(router, {.metadata = metadata_.client.get(), .catalog = storage_.catalog.get(), .blobs = storage_.blobs.get(), .runner = jobs_.runner.get(), .settings = &metadata_.settings, .is_disabled = config_.gc.disabled});
   admin::add_catalog_routes(router, *storage_.catalog);
   admin::add_cache_routes(router, *storage_.catalog, *storage_.blobs, *jobs_.cache_expiry);
-  admin::add_import_route(router, *jobs_.runner, *storage_.catalog, external_.backends.get());
+  admin::add_import_route(router, *jobs_.runner, *storage_.catalog, *external_.backends);
   admin::add_retention_routes(router, *jobs_.runner, *jobs_.retention);
   admin::add_rights_routes(router, {.metadata = metadata_.client.get(), .gate = runtime_.gate.get(), .cluster = &status_});
   admin::add_inspect_routes(router, {*metadata_.store, config_.metadata.path, config_.blobs.path}, *runtime_.pool);

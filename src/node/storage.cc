@@ -72,16 +72,16 @@ Result<void> Storage::open() {
 }
 
 Result<> Storage::open_catalog() {
-  backend::Backends* const backends = external_.backends.get();
-  std::optional<catalog::BackendAccess> backend_access;
-  if (backends != nullptr) {
-    const auto fetch_blob = [this](const Repository& repository, Digest digest) {
-      return blobs->cache.restore(repository.str(), digest);
-    };
-    backend_access.emplace(catalog::BackendAccess{*backends, fetch_blob, runtime_.workers,
-                                                  runtime_.jobs_loop->executor(), config_.build_index.upstream_tag_ttl,
-                                                  std::bind_front(&Storage::ask_other_nodes, this)});
-  }
+  backend::Backends& backends = *external_.backends;
+  const auto fetch_blob = [this](const Repository& repository, Digest digest) {
+    return blobs->cache.restore(repository.str(), digest);
+  };
+  catalog::BackendAccess backend_access{backends,
+                                        fetch_blob,
+                                        runtime_.workers,
+                                        runtime_.jobs_loop->executor(),
+                                        config_.build_index.upstream_tag_ttl,
+                                        std::bind_front(&Storage::ask_other_nodes, this)};
   KR_TRY(catalog::Policy rules, policy());
   catalog =
       std::make_unique<catalog::Catalog>(*metadata_.client, catalog::Bodies{manifest_reader(), registry_blobs.get()},
@@ -97,9 +97,8 @@ Result<> Storage::open_catalog() {
       hub::Importer::Deps{external_.backends.get(), *metadata_.client, *blobs, *content, *catalog, *runtime_.pool,
                           metadata_.nodes, std::bind_front(&Storage::nodes_before, this)},
       runtime_.workers, runtime_.jobs_loop->executor());
-  if (backends == nullptr) return {};
-  backends->set_hub_catalog(*hub_importer);
-  misplaced_tags = std::make_unique<tasks::MisplacedTags>(*metadata_.client, *external_.backends);
+  backends.set_hub_catalog(*hub_importer);
+  misplaced_tags = std::make_unique<tasks::MisplacedTags>(*metadata_.client, backends);
   runtime_.watching->add(misplaced_tags->watch());
   return {};
 }
@@ -110,7 +109,7 @@ Result<catalog::Policy> Storage::policy() {
   KR_TRY(rules.sparse_indexes, matcher_of(config_.registry.sparse_indexes));
   KR_TRY(tasks::Protection protection, tasks::Protection::make(config_.protect));
   if (!protection.empty()) rules.protects = std::bind_front(&tasks::Protection::of, std::move(protection));
-  if (external_.backends) rules.backing = std::bind_front(backing_of, std::cref(*external_.backends));
+  rules.backing = std::bind_front(backing_of, std::cref(*external_.backends));
   if (!external_.remotes->empty() || !external_.endpoints->empty()) {
     rules.remotes = [this](const catalog::Change& change) {
       std::vector<std::string> told = external_.remotes->of(change);

@@ -40,7 +40,7 @@ class Storage {
   std::unique_ptr<proxy::RegistryCatalog> registry_catalog;
   std::unique_ptr<content::Store> content;
   std::unique_ptr<hub::Importer> hub_importer;
-  std::unique_ptr<tasks::MisplacedTags> misplaced_tags;  // null without backends
+  std::unique_ptr<tasks::MisplacedTags> misplaced_tags;
   std::unique_ptr<remotes::Replication> replication;
 
  private:

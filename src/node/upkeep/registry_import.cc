@@ -43,14 +43,13 @@ struct ImportPair {
   bool has_changed = false;
 };
 
-Result<ImportSource> parse_source(const backend::Backends* backends, const std::string& text) {
+Result<ImportSource> parse_source(const backend::Backends& backends, const std::string& text) {
   const auto image = ImageName::parse(text);
   ImportSource source{nullptr, image ? image->repository.str() : text, std::nullopt};
   if (image) source.only = *image;
   std::string sample = source.name;
   std::ranges::replace(sample, '*', 'x');
-  if (const auto repository = Repository::parse(sample); repository && backends != nullptr)
-    source.place = backends->for_tags(*repository);
+  if (const auto repository = Repository::parse(sample)) source.place = backends.for_tags(*repository);
   if (source.place != nullptr && !source.place->is_written) return source;
   return fail(Code::kInvalidArgument,
               "{} is no repository, pattern or image of a mirrored registry; write HOST/NAME, and add the host to "
@@ -305,7 +304,7 @@ net::Task<> run_import(catalog::Catalog& catalog, RegistryImport::Plan plan, job
 
 }  // namespace
 
-Result<jobs::Job> import_job(catalog::Catalog& catalog, const backend::Backends* backends, const ImportOrder& order) {
+Result<jobs::Job> import_job(catalog::Catalog& catalog, const backend::Backends& backends, const ImportOrder& order) {
   KR_TRY(TagPattern tags, TagPattern::make(order.tags.empty() ? ".*" : order.tags));
   RegistryImport::Plan plan{{}, std::string(trim_end(order.to, "/")), std::move(tags)};
   if (!plan.to.empty()) KR_CHECK(Repository::parse(plan.to));

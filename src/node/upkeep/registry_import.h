@@ -16,6 +16,6 @@ struct ImportOrder {
 
 /// The job emits {"repository", "done"} as it copies, and {"image", "why"} for each difference. kInvalidArgument: the
 /// order is malformed, or names no upstream.
-Result<jobs::Job> import_job(catalog::Catalog& catalog, const backend::Backends* backends, const ImportOrder& order);
+Result<jobs::Job> import_job(catalog::Catalog& catalog, const backend::Backends& backends, const ImportOrder& order);
 
 }  // namespace kraken::tasks

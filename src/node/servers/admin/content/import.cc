@@ -12,7 +12,7 @@ namespace {
 struct ImportRoute {
   jobs::Runner& runner;
   catalog::Catalog& catalog;
-  const backend::Backends* backends;
+  const backend::Backends& backends;
 
   net::Task<> start(http::Exchange& exchange, api::Cache::Import request) const {
     tasks::ImportOrder order{.sources = {}, .to = request.to, .tags = request.tags};
@@ -26,7 +26,7 @@ struct ImportRoute {
 }  // namespace
 
 void add_import_route(http::Router& router, jobs::Runner& runner, catalog::Catalog& catalog,
-                      const backend::Backends* backends) {
+                      const backend::Backends& backends) {
   const api::Binder serve(router, ImportRoute{runner, catalog, backends});
   serve(api::kCache.import_images, &ImportRoute::start);
 }

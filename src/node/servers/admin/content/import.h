@@ -7,8 +7,7 @@
 
 namespace kraken::admin {
 
-/// `backends` is null if there are none.
 void add_import_route(http::Router& router, jobs::Runner& runner, catalog::Catalog& catalog,
-                      const backend::Backends* backends);
+                      const backend::Backends& backends);
 
 }  // namespace kraken::admin
