@@ -103,6 +103,7 @@ struct Operation {
   bool prepares_delete = false;  // reads a manifest with a token that was requested for deleting it
   bool has_push_token = false;   // its token was requested for pushing to the repository
   bool could_push = true;        // of a manifest's reader: the rules let it push there, whatever its token covers
+  bool is_load = false;          // an administrator pushes in an upstream's place
   std::function<bool(Verb, std::string_view repository)> permits = nullptr;  // null: the caller is not restricted
   std::shared_ptr<AuditEntry> audit = nullptr;                               // null: the request is not logged
   /// Whether shared caches must not store the response. Asked after all rules, which may rename the repository.

@@ -2,11 +2,13 @@
 
 #include "config/host.h"
 #include "config/registry_name.h"
+#include "http/request_info.h"
 #include "http/router.h"
 #include "src/api/binder.h"
 #include "src/api/messages/common.h"
 #include "src/api/teams.h"
 #include "src/api/uber.h"
+#include "src/registry/oci/mirror_request.h"
 
 namespace kraken::node {
 namespace {
@@ -17,9 +19,26 @@ bool adds_content(const http::Operation& operation) {
          !operation.is_read() && operation.method != http::Method::kDelete && Repository::parse(operation.repository);
 }
 
-net::Task<http::Refusal> refuse_upstream_name(const backend::Backends* backends, const http::Operation& operation) {
+/// The header means nothing for a name that stands for no upstream's repository.
+bool asks_to_load(const backend::Backends& backends, const http::Operation& operation, const Repository& repository) {
+  const std::string_view host = operation.headers.first(registry::kLoadHeader);
+  if (host.empty() || operation.route.api != http::Api::kOci) return false;
+  return !backends.check_writable(repository) ||
+         backends.mirror_of(host, repository).value_or(std::nullopt) == repository;
+}
+
+net::Task<http::Refusal> refuse_upstream_name(const backend::Backends* backends, http::Operation& operation) {
   KR_CO_TRY(const Repository repository, Repository::parse(operation.repository));
-  KR_CO_CHECK(backends->check_writable(repository));
+  if (!asks_to_load(*backends, operation, repository)) {
+    KR_CO_CHECK(backends->check_writable(repository));
+    co_return std::nullopt;
+  }
+  if (!http::may(operation, http::Verb::kAdmin, repository.str()))
+    co_return fail(Code::kDenied,
+                   "{} stands for a repository of an upstream, so loading an image there needs the admin permission; "
+                   "otherwise push it under another name",
+                   repository.str());
+  operation.is_load = true;
   co_return std::nullopt;
 }
 

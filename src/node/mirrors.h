@@ -23,7 +23,7 @@ class Mirrors final : public registry::Mirrors {
   net::Task<std::optional<Repository>> find(std::string host, Repository repository) override;
   /// Of HOST/REPOSITORY, with any tag, digest or wildcards. As it is, unless HOST is an upstream or this cluster.
   std::string stored_name(const std::string& name) const;
-  /// Refuses uploads, manifests and tags under the name of an upstream.
+  /// Refuses uploads, manifests and tags under the name of an upstream, unless an administrator loads an image.
   http::Rule push_rule() const;
   /// The JSON of GET /registries (docs/reference/http-api.md).
   api::MirroredRegistries describe() const;

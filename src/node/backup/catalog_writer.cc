@@ -43,8 +43,9 @@ net::Task<> CatalogWriter::finish() {
   co_return Result<>();
 }
 
-metadata::TagTasks CatalogWriter::tasks_for(catalog::Change change, std::vector<TagName> named, bool is_cached) const {
-  if (is_recovery_ || is_cached) return {};
+metadata::TagTasks CatalogWriter::tasks_for(catalog::Change change, std::vector<TagName> named,
+                                            bool is_upstreams) const {
+  if (is_recovery_ || is_upstreams) return {};
   metadata::TagTasks tasks = job_.cluster.catalog.tasks_of(change.repository, named);
   tasks.replicate_to = job_.cluster.catalog.remotes_of(change);
   std::erase_if(tasks.replicate_to, [](const std::string& target) { return target.starts_with(state::kNotified); });
@@ -87,18 +88,18 @@ net::Task<> CatalogWriter::put_manifest(const ManifestRecord& record) {
       co_return std::unexpected(added.error().within(record.repository.str() + " needs blob " + digest.str()));
     if (added->blob) sizes[digest] = added->blob->size;
   }
-  state::PutManifest put{
-      .repository = record.repository,
-      .manifest = record.digest,
-      .push = push,
-      .media_type = record.media_type,
-      .size = record.size,
-      .references = record.references,
-      .subject = record.subject,
-      .tags = {},
-      .expect = {},
-      .tasks = tasks_for({record.repository, record.digest.str(), record.subject.has_value()}, {}, record.cached),
-      .provenance = provenance_of(record, job_.metadata)};
+  state::PutManifest put{.repository = record.repository,
+                         .manifest = record.digest,
+                         .push = push,
+                         .media_type = record.media_type,
+                         .size = record.size,
+                         .references = record.references,
+                         .subject = record.subject,
+                         .tags = {},
+                         .expect = {},
+                         .tasks = tasks_for({record.repository, record.digest.str(), record.subject.has_value()}, {},
+                                            record.cached || record.loaded),
+                         .provenance = provenance_of(record, job_.metadata)};
   for (const Digest& digest : record.references) put.sizes.push_back(sizes[digest]);
   put.sizes.push_back(sizes[record.digest]);
   auto proposing =
@@ -224,7 +225,7 @@ net::Task<> CatalogWriter::put_tag(const TagRecord& record, std::optional<metada
       .expect =
           current && current->revision != 0 ? state::Expectation::at(current->revision) : state::Expectation::absent(),
       .tasks = tasks_for({record.repository, record.tag.str(), metadata::names_subject(record.tag.str())}, {record.tag},
-                         record.cached),
+                         record.cached || record.loaded),
       .opaque = true,
       .provenance = provenance_of(record, job_.metadata),
       .change = change};

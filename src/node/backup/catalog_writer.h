@@ -38,7 +38,7 @@ class CatalogWriter {
   net::Task<> put_tombstone(const TagRecord& record);
   net::Task<> put_name(Repository repository, Digest manifest, std::vector<TagName> named, std::string sha512);
   net::Task<> report_conflict(const TagRecord& record, std::string why);
-  metadata::TagTasks tasks_for(catalog::Change change, std::vector<TagName> named, bool is_cached) const;
+  metadata::TagTasks tasks_for(catalog::Change change, std::vector<TagName> named, bool is_upstreams) const;
 
   Job& job_;
   const bool is_recovery_;

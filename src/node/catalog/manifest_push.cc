@@ -47,6 +47,9 @@ state::TagTasks tasks_of(const Catalog& catalog, const ManifestPush& push) {
   };
   if (push.tags.empty()) add(push.manifest.str(), push.subject.has_value());
   for (const TagName& tag : push.tags) add(tag.str(), push.subject.has_value() || metadata::names_subject(tag.str()));
+  // A remote takes nothing under an upstream's name, so only webhooks hear of a load.
+  if (push.is_load)
+    std::erase_if(tasks.replicate_to, [](const std::string& to) { return !to.starts_with(state::kNotified); });
   return tasks;
 }
 
@@ -180,7 +183,7 @@ net::Task<bool> put_brought(Catalog& catalog, const std::vector<std::vector<Mani
 /// What an index lists cannot be deleted once its entry is there. Until then it can, and then it comes along again.
 net::Task<> bring_back(Catalog& catalog, const ManifestPush& index, PushId id) {
   if (index.children.empty()) co_return Result<>{};
-  KR_CO_TRY(const Reached below, co_await reach(catalog, index.repository, index.children));
+  KR_CO_TRY(const Reached below, co_await reach(catalog, index));
   std::vector<state::AddRef> refs;
   Sizes sizes;
   for (const auto& level : below.brought)
@@ -234,10 +237,10 @@ struct Gathered {
 net::Task<Gathered> gather(Catalog& catalog, const ManifestPush& push) {
   const Policy& policy = catalog.policy();
   Gathered below;
-  KR_CO_TRY(below.reached, co_await reach(catalog, push.repository, push.children));
+  KR_CO_TRY(below.reached, co_await reach(catalog, push));
   if (below.reached.missing.empty()) co_return below;
   if (catalog.allows_sparse_indexes(push.repository)) co_return below;
-  if (!policy.from_remotes || !push.from.empty()) co_return below;
+  if (!policy.from_remotes || !push.from.empty() || push.is_load) co_return below;
 
   MissingImages missing{.repository = push.repository, .references = {}, .manifests = {}};
   for (const TagName& tag : push.tags) missing.references.push_back(tag.str());
@@ -245,7 +248,7 @@ net::Task<Gathered> gather(Catalog& catalog, const ManifestPush& push) {
   for (const DigestName& name : below.reached.missing)
     if (const auto digest = name.sha256()) missing.manifests.push_back(*digest);
   KR_CO_TRY(below.why, co_await policy.from_remotes(std::move(missing)));
-  KR_CO_TRY(below.reached, co_await reach(catalog, push.repository, push.children));
+  KR_CO_TRY(below.reached, co_await reach(catalog, push));
   co_return below;
 }
 

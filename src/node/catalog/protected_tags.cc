@@ -15,7 +15,8 @@ std::vector<TagName> kept_tags(const Catalog& catalog, const ManifestPush& push)
 }
 
 net::Task<> look_at_kept(Catalog& catalog, const ManifestPush& push) {
-  if (!catalog.has_backends()) co_return Result<>{};
+  // A load does not depend on its upstream. The entry itself keeps the tags that have rows.
+  if (!catalog.has_backends() || push.is_load) co_return Result<>{};
   for (const TagName& tag : kept_tags(catalog, push)) {
     KR_CO_TRY(const TagFound found, co_await find_tag(catalog, push.repository, tag, Intent::kChange));
     if (found.row && found.row->digest != push.manifest) co_return std::unexpected(tag_stays(catalog, push, tag.str()));

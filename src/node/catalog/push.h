@@ -48,6 +48,7 @@ struct ManifestPush {
   bool keep = false;                                   // the client may add tags, but not move them
   bool skips_write_through = false;
   bool has_its_blobs = false;  // an upstream has granted them, so the repository need not have them yet
+  bool is_load = false;        // an administrator sends it in place of an upstream's image
   std::optional<Provenance> provenance = std::nullopt;  // none: a client pushes it now
   RequestInfo request = {};
 };

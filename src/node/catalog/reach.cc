@@ -20,18 +20,29 @@ struct Inspected {
   std::vector<Descriptor> children;
 };
 
+/// Whether the failed read of a manifest leaves it missing. A load does not wait for its upstream to come back.
+net::Task<bool> means_missing(Catalog& catalog, Digest digest, Code failure, bool is_load) {
+  if (failure == Code::kNotFound) co_return true;
+  if (!is_load || failure == Code::kCancelled) co_return false;
+  KR_CO_TRY(const auto stored, co_await catalog.metadata().blobs.get(digest));
+  co_return !stored.readable();
+}
+
 // An image's row has the references that hold its layers. An index's may be older than the rows of what it names, or
 // outlive them.
-net::Task<Inspected> look_at(Catalog& catalog, Repository repository, Descriptor child) {
+net::Task<Inspected> look_at(Catalog& catalog, Repository repository, Descriptor child, bool is_load) {
   KR_CO_TRY(const auto found, co_await catalog.metadata().manifests.get(repository, child.digest));
   const bool there = found.row && !found.row->opaque() && !found.row->provenance.is_cached();
   Inspected inspected;
   if (there && !Manifest::is_index_type(found.row->media_type)) co_return inspected;
   const DigestName name = child.sha512.value_or(child.digest);
   const auto body = co_await read_manifest(catalog, repository, child.digest);
-  if (!body && body.error().code == Code::kNotFound && !there) {
-    inspected.missing = {name};
-    co_return inspected;
+  if (!body && !there) {
+    KR_CO_TRY(const bool is_missing, co_await means_missing(catalog, child.digest, body.error().code, is_load));
+    if (is_missing) {
+      inspected.missing = {name};
+      co_return inspected;
+    }
   }
   if (!body) {
     const bool too_large = body.error().code == Code::kTooLarge;
@@ -47,6 +58,7 @@ net::Task<Inspected> look_at(Catalog& catalog, Repository repository, Descriptor
                    manifest.error().detail);
   KR_CO_TRY(inspected.missing, co_await translate(catalog, repository, manifest->references));
   ManifestPush push = push_of(std::move(repository), child.digest, body->size(), *std::move(manifest));
+  push.is_load = is_load;
   inspected.children = push.children;
   if (!there) inspected.brought = std::move(push);
   co_return inspected;
@@ -54,7 +66,8 @@ net::Task<Inspected> look_at(Catalog& catalog, Repository repository, Descriptor
 
 }  // namespace
 
-net::Task<Reached> reach(Catalog& catalog, Repository repository, std::vector<Descriptor> children) {
+net::Task<Reached> reach(Catalog& catalog, const ManifestPush& index) {
+  std::vector<Descriptor> children = index.children;
   Reached reached;
   std::set<Digest> seen;
   std::size_t references = 0;
@@ -64,7 +77,7 @@ net::Task<Reached> reach(Catalog& catalog, Repository repository, std::vector<De
     std::vector<net::Task<Inspected>> looks;
     for (Descriptor& child : children) {
       if (!seen.insert(child.digest).second) continue;
-      looks.push_back(look_at(catalog, repository, std::move(child)));
+      looks.push_back(look_at(catalog, index.repository, std::move(child), index.is_load));
     }
     children.clear();
     references += looks.size();
@@ -76,6 +89,7 @@ net::Task<Reached> reach(Catalog& catalog, Repository repository, std::vector<De
       std::ranges::move(inspected.missing, std::back_inserter(reached.missing));
       std::ranges::move(inspected.children, std::back_inserter(children));
       if (!inspected.brought) continue;
+      if (index.is_load) inspected.brought->provenance = index.provenance;
       references += inspected.brought->references.size();
       brought.push_back(*std::move(inspected.brought));
     }

@@ -19,8 +19,8 @@ struct Reached {
   std::vector<DigestName> missing;
 };
 
-/// `children`: of the pushed manifest. kInvalidArgument: one of them is no manifest, or they are too many or nested
-/// deeper than kIndexDepthMax. kUnavailable: one cannot be read now.
-net::Task<Reached> reach(Catalog& catalog, Repository repository, std::vector<Descriptor> children);
+/// `index` is described, and outlives the call. kInvalidArgument: one of its children is no manifest, or they are too
+/// many or nested deeper than kIndexDepthMax. kUnavailable: one cannot be read now.
+net::Task<Reached> reach(Catalog& catalog, const ManifestPush& index);
 
 }  // namespace kraken::catalog

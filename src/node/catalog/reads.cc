@@ -28,7 +28,8 @@ TagTraits traits_of(const Catalog& catalog, const QualifiedTag& name, const TagR
   const bool is_cached = row.provenance.is_cached();
   return {.is_immutable = row.revision != 0 && protection.from_overwrite && protection.from_delete,
           .is_mirrored = is_cached,
-          .hides_upstream = !is_cached && catalog.importer() != nullptr && catalog.importer()->is_mirrored(name)};
+          .hides_upstream = !is_cached && !row.provenance.is_loaded() && catalog.importer() != nullptr &&
+                            catalog.importer()->is_mirrored(name)};
 }
 
 /// An image that cannot be checked in time stays, and a pull of it then says what is wrong.

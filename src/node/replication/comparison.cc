@@ -87,7 +87,7 @@ net::Task<std::vector<Comparison::Candidate>> Comparison::tags(std::string remot
   KR_CO_TRY(const Repository repository, Repository::parse(place.repository));
   KR_CO_TRY(const auto page, co_await metadata.tags.list(repository, place.tag, kPage));
   for (const auto& named : page.tags) {
-    if (named.row.provenance.is_cached()) continue;
+    if (named.row.provenance.is_upstreams()) continue;
     Value value{.repository = repository, .tag = named.tag, .manifest = named.row.digest, .version = {}, .subject = {}};
     value.subject = metadata::subject_of(named.tag.str());
     found.push_back({.value = std::move(value), .revision = named.row.revision});
@@ -111,7 +111,7 @@ net::Task<std::vector<Comparison::Candidate>> Comparison::untagged(metadata::Sha
   std::vector<Candidate> found;
   for (auto& named : answer.manifests) {
     KR_CO_TRY(const auto row, co_await content_.manifest(named.repository, named.manifest));
-    if (!row || row->provenance.is_cached()) continue;
+    if (!row || row->provenance.is_upstreams()) continue;
     found.push_back({.value = {.repository = std::move(named.repository),
                                .tag = {},
                                .manifest = named.manifest,

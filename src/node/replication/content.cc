@@ -54,7 +54,7 @@ net::Task<std::optional<Value>> Content::untagged(Repository repository, Digest 
               .subject = {}};
   const auto& row = found->row ? found->row : found->tombstone;
   if (!row) co_return value;
-  if (row->provenance.is_cached()) co_return std::nullopt;
+  if (row->provenance.is_upstreams()) co_return std::nullopt;
   value.subject = row->subject;
   if (row->provenance.time_ms != 0 || found->row)
     value.version =

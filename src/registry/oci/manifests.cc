@@ -150,6 +150,7 @@ net::Task<> Handlers::put_manifest(http::Exchange& exchange, Repository reposito
   put.request = http::info_of(request);
   if (*told) put.from = (*told)->from;
   if (*told && (*told)->version) put.pushed_ms = (*told)->version->push.time_ms;
+  put.is_load = request.is_load && !*told;
   put.precondition = *precondition;
   put.keep = !http::may(request, http::Verb::kOverwrite, repository.str());
   // Which of two values a tag has, clusters settle between themselves: it may be the other's.

@@ -15,6 +15,7 @@ inline constexpr const char* kUpstreamOnlyHeader = "Kraken-Upstream-Only";
 /// Instead of `?ns=`, for stargz-snapshotter. The client's credentials are then not those of that registry.
 inline constexpr const char* kRegistryHeader = "Kraken-Registry";
 /// On an administrator's push: the image takes the place of an upstream's, as at a site that cannot reach it.
+/// The value is the registry's host. It matters only for an upstream that shares its names with the cluster's own.
 inline constexpr const char* kLoadHeader = "Kraken-Load";
 /// Docker sends no `?ns=`, and allows no path or header for a mirror. This spelling of 127.0.0.1 stands for Docker Hub.
 inline constexpr std::string_view kDockerHubMirrorHost = "[::ffff:127.0.0.1]";

@@ -125,6 +125,7 @@ struct ManifestPut {
   std::string from = {};      // the id of the cluster that replicates it here; "": a client's push
   bool keep = false;          // for who may add tags and not move them: kDenied where one of `tags` names another manifest
   std::uint64_t pushed_ms = 0;  // with `from`: Unix time of the original push; 0: unknown
+  bool is_load = false;         // it takes the place of an upstream's image
   RequestInfo request = {};
 };
 

@@ -176,6 +176,8 @@ struct Provenance {
   bool is_recorded() const { return *this != Provenance{}; }
   bool is_cached() const { return origin == Origin::kCached; }
   bool is_loaded() const { return origin == Origin::kLoaded; }
+  /// Each cluster gets such content for itself, so it is never replicated.
+  bool is_upstreams() const { return is_cached() || is_loaded(); }
   bool is_imported() const { return origin == Origin::kAdopted || is_cached(); }
   auto fields(this auto& s) { return std::tie(s.origin, s.time_ms); }
   friend bool operator==(const Provenance&, const Provenance&) = default;

@@ -36,6 +36,7 @@ net::Task<registry::PutOutcome> RegistryCatalog::put(registry::ManifestPut put) 
                     .pushed_as = std::move(put.pushed_as),
                     .from = std::move(put.from),
                     .keep = put.keep,
+                    .is_load = put.is_load,
                     .request = std::move(put.request)});
   KR_CO_TRY(registry::PutOutcome outcome, co_await std::move(writing));
   co_return outcome;
