@@ -82,6 +82,7 @@ http::ClientRequest Registry::request(http::Method method, const std::string& pa
   // Behind a proxy, a registry may not know the address that its clients use.
   if (const auto url = http::parse_url(path)) out.target = url->target;
   out.timeout = timeout_;
+  out.headers = headers_;
   // Nodes take the password itself, which saves a token for each scope.
   if (const auto& login = client_->options().credentials.fixed; !login.empty())
     out.headers.set("Authorization", login.basic());

@@ -40,6 +40,8 @@ class Registry {
   /// HOST:PORT/REPOSITORY.
   std::string name() const;
 
+  /// Adds a header to all further requests.
+  void set_header(std::string name, std::string value) { headers_.set(std::move(name), std::move(value)); }
   /// `path` follows /v2/REPOSITORY/, unless it is a URL or begins with a slash.
   http::ClientRequest request(http::Method method, const std::string& path) const;
   /// A 2xx response. Any other is an error about `what`.
@@ -75,6 +77,7 @@ class Registry {
   const Repository repository_;
   const Duration timeout_;  // until a response begins
   const Tls host_tls_;
+  http::Headers headers_;
   net::Loop loop_{"registry"};
   net::FilePool pool_{8, 64};
   http::Client http_{pool_, limits_for(target_)};

@@ -287,7 +287,8 @@ struct Destination {
   client::LayoutImage image;
   ImageName name;
   std::string shown{};  // the line of output has it after the digest
-  bool is_load = name.repository.str().starts_with(backend::kUpstreamSelector);
+  /// The value of Kraken-Load. It is empty for an ordinary push.
+  std::string loaded_for = name.repository.str().starts_with(backend::kUpstreamSelector) ? "true" : "";
 
   /// Moves it to where a cluster looks when a pod asks for the repository `whole`. False: the registry is no cluster,
   /// or answers for no such host.
@@ -298,13 +299,13 @@ struct Destination {
     const auto stored = parse_message<api::StoredName>(body.value_or(""));
     if (!stored || stored->name == whole) return false;
     KR_TRY(name.repository, Repository::parse(stored->name));
-    is_load = true;
+    loaded_for = whole.substr(0, whole.find('/'));
     return true;
   }
 
   Result<std::unique_ptr<client::Registry>> connect() const {
     auto connected = connect_to_push(name);
-    if (connected && is_load) (*connected)->set_header(registry::kLoadHeader, "true");
+    if (connected && !loaded_for.empty()) (*connected)->set_header(registry::kLoadHeader, loaded_for);
     return connected;
   }
 };

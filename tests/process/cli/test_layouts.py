@@ -172,6 +172,23 @@ def test_loaded_images_have_the_names_that_pods_use(kraken, tmp_path):
         assert_pulled_whole(cluster, f"{node.host}:15000/{images[0].repository}", images[0], tmp_path / "pulled", images[0].repository)
 
 
+def test_a_load_needs_no_upstream_even_if_it_lacks_platforms_or_shares_its_names(kraken, tmp_path):
+    with Cluster(kraken, nodes=1) as cluster:
+        (node,), upstream = cluster.nodes, f"{cluster.subnet.prefix}.99:5000"  # nothing listens there
+        cluster.node_yaml += f"backends: [{{namespace: .*, backend: {{registry_blob: {{address: 'http://{upstream}'}}}}}}]\n"
+        cluster.write_config(node)
+        cluster.start()
+        image = Image(random.Random(1), f"{upstream}/team/app").build(2)
+        files = {path: one for path, one in files_of("containerd", [image]).items() if one not in image.files[3:6]}
+        pushed = cluster.run("push", "--all", write(tmp_path / "saved", files), f"{node.host}:15000")
+        assert pushed.returncode == 0 and "linux/cpu1" in pushed.stdout, pushed
+        assert served(cluster, "team/app", f"v1?ns={upstream}") == image.platforms[0]
+
+        other = write(tmp_path / "other", files_of("containerd", [Image(random.Random(2)).build(1)]))
+        assert cluster.run("push", other, f"{node.host}:15000/team/app:v1").returncode == 0
+        assert node.pull_manifest("team/app", f"v1?ns={upstream}").status == 503, "an ordinary push never passes for the upstream's"
+
+
 def test_only_an_administrator_loads_images(kraken):
     with guarded(kraken, nodes=1) as cluster:
         (node,), host = cluster.nodes, f"{cluster.subnet.prefix}.99"
