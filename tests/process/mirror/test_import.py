@@ -9,7 +9,7 @@ import pytest
 
 from tests.process.content.images import Client, make_image, make_index
 from tests.process.content.sites import Site
-from tests.support.harness import Cluster, random_bytes, wait_for
+from tests.support.harness import Cluster, digest_of, random_bytes, wait_for
 from tests.support.harness.access import bearer
 from tests.support.harness.link import Link
 
@@ -109,6 +109,9 @@ def test_a_skipped_copy_loses_nothing_and_a_half_cached_image_is_absent(kraken: 
         subprocess.run(
             [*skopeo, "sync", "--preserve-digests", "--src=docker", "--dest=docker", "--src-tls-verify=false", "--dest-tls-verify=false", *places], check=True
         )
+        copied = old.nodes[0].push_image("team-a/app", "copied", [b"copied layer"])[0]
+        ends = [f"docker://{host}:15000/team-a/app:copied" for host in (old.nodes[0].host, node.host)]
+        subprocess.run([*skopeo, "copy", "--preserve-digests", "--src-tls-verify=false", "--dest-tls-verify=false", *ends], check=True)
         assert here.request("HEAD", "manifests/checked", headers={"User-Agent": "oras/1.2.0"}).status == 200
         assert here.request("HEAD", "manifests/glanced", headers={"User-Agent": "crane/v0.20.2"}).status == 404
         for tag in ("synced", "checked", "glanced"):
@@ -118,6 +121,7 @@ def test_a_skipped_copy_loses_nothing_and_a_half_cached_image_is_absent(kraken: 
         cluster.node_yaml = ""
         cluster.write_config(node)
         cluster.start()
-        assert (here.tags(), here.resolve("glanced"), here.resolve("synced")) == (["checked", "synced"], 404, synced)
+        assert (here.tags(), here.resolve("glanced"), here.resolve("synced")) == (["checked", "copied", "synced"], 404, synced)
+        assert here.resolve("copied") == copied and here.request("GET", f"blobs/{digest_of(b'copied layer')}").body == b"copied layer"
         assert here.can_pull(checked)
         subprocess.run([*skopeo, "copy", "--preserve-digests", "--src-tls-verify=false", f"docker://{places[1]}/app:synced", f"dir:{tmp_path}"], check=True)
