@@ -33,10 +33,10 @@ net::Task<http::Refusal> refuse_upstream_name(const backend::Backends* backends,
     KR_CO_CHECK(backends->check_writable(repository));
     co_return std::nullopt;
   }
-  if (!http::may(operation, http::Verb::kAdmin, repository.str()))
+  if (!http::may(operation, http::Verb::kAdmin, http::kEveryRepository))
     co_return fail(Code::kDenied,
-                   "{} stands for a repository of an upstream, so loading an image there needs the admin permission; "
-                   "otherwise push it under another name",
+                   "{} stands for a repository of an upstream, so only the cluster's administrator can load an image "
+                   "there; otherwise push it under another name",
                    repository.str());
   operation.is_load = true;
   co_return std::nullopt;

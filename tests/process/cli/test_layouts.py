@@ -193,8 +193,10 @@ def test_only_an_administrator_loads_images(kraken):
     with guarded(kraken, nodes=1) as cluster:
         (node,), host = cluster.nodes, f"{cluster.subnet.prefix}.99"
         settings = Path(node.config).read_text().replace("public/**], to: [user:alice]", '"**"], to: [user:alice, user:root]')
+        settings = settings.replace("team-b/**], to: [user:bob], may: [push,", f"ns--{host}-5000/**], to: [user:bob], may: [admin, push,")
         Path(node.config).write_text(settings + f"registry: {{mirrors: ['http://{host}:5000']}}\n")
         cluster.start()
-        for user, load, status in (("alice", {"Kraken-Load": "true"}, 403), ("root", {}, 403), ("root", {"Kraken-Load": "true"}, 202)):
+        header = {"Kraken-Load": "true"}
+        for user, load, status in (("alice", header, 403), ("bob", header, 403), ("root", {}, 403), ("root", header, 202)):
             answer = node.registry("POST", f"/v2/ns--{host}-5000/app/blobs/uploads/", body=b"", headers=basic(user) | load)
             assert answer.status == status and (status == 202 or b"repository of an upstream" in answer.body), answer
