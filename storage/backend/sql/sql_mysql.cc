@@ -210,7 +210,9 @@ void set_options(MYSQL& connection, const config::MysqlServer& server, const con
 
 }  // namespace
 
-Result<std::unique_ptr<SqlClient>> open_mysql(const config::MysqlServer& server, const config::Backend::Tls& tls) {
+Result<std::unique_ptr<SqlClient>> open_mysql(config::MysqlServer server, const config::Backend::Tls& tls) {
+  // Whoever names a CA expects it to be used, and so gets neither plaintext nor an unknown server.
+  if (!tls.ca.empty() && server.tls == Tls::kIfOffered) server.tls = Tls::kVerified;
   // The library's first call must not come from two threads at once.
   static const bool is_ready = ::mysql_library_init(0, nullptr, nullptr) == 0;
   Connection connection(is_ready ? ::mysql_init(nullptr) : nullptr);

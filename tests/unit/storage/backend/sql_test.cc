@@ -164,6 +164,8 @@ TEST_F(SqlTest, TlsIsUsedAndItsCertificateLookedAtWhereThatIsWanted) {
     return rows.at(0).at(1);
   };
   EXPECT_NE(cipher("").value(), "");
+  EXPECT_NE(cipher(server.certificate()).value(), "");
+  EXPECT_EQ(cipher(MysqlServer().certificate()).error().code, Code::kDenied) << "a CA is named, and it is another";
   settings.tls = config::MysqlServer::Tls::kNone;
   EXPECT_EQ(cipher("").value(), "");
   settings.tls = config::MysqlServer::Tls::kVerified;
