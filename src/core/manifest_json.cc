@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "src/base/json.h"
+#include "src/base/text.h"
 #include "src/core/manifest.h"
 
 namespace kraken {
@@ -83,6 +84,11 @@ Result<json> parse_manifest_json(std::string_view body) {
   ManifestBuilder builder;
   KR_CHECK(scan_json(body, kLimits, &builder));
   return Result<json>(std::in_place, builder.take());
+}
+
+Result<> check_manifest_is_legible(std::string_view body) {
+  if (trim_start(body, " \t\r\n").starts_with('{')) KR_CHECK(parse_manifest_json(body));
+  return {};
 }
 
 }  // namespace kraken

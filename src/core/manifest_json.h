@@ -17,4 +17,7 @@ inline constexpr std::size_t kManifestValuesMax = 150'000;
 /// the manifest's annotations after kManifestValuesMax values.
 Result<nlohmann::json> parse_manifest_json(std::string_view body);
 
+/// Fails for a body that begins like a manifest and cannot be read, so that nobody knows whether it is one.
+Result<> check_manifest_is_legible(std::string_view body);
+
 }  // namespace kraken

@@ -5,6 +5,7 @@
 
 #include "src/base/json_fields.h"
 #include "src/core/manifest.h"
+#include "src/core/manifest_json.h"
 #include "src/core/names.h"
 #include "src/core/pull.h"
 #include "storage/backend/http_service.h"
@@ -265,9 +266,13 @@ net::Task<void> Registry::add_referrers(NameList& list) {
   const std::string key = list.next;
   KR_CO_TRY(auto response, co_await get(http::Method::kGet, key, {}));
   KR_CO_TRY(const std::string body, co_await response.read_all(kManifestBytesMax));
-  KR_CO_TRY(const auto index, Manifest::parse(body, media_type::kOciIndex));
+  const auto index = Manifest::parse(body, media_type::kOciIndex);
+  if (!index) {
+    KR_CO_CHECK(check_manifest_is_legible(body));
+    co_return std::unexpected(index.error());  // as from a registry without that API
+  }
   const std::size_t before = list.names.size();
-  for (const Descriptor& referrer : index.references)
+  for (const Descriptor& referrer : index->references)
     if (!referrer.sha512) list.names.insert(referrer.digest.hex());
   list.next = next_page(key, response);
   co_return list.bounds.add_page(list.names.size() - before, body.size(), key.substr(0, key.find('?')));

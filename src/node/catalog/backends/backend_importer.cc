@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include "src/base/log.h"
+#include "src/core/manifest_json.h"
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"
 #include "src/node/blobs/backends/proof.h"
@@ -389,6 +390,10 @@ net::Task<ManifestRow> BackendImporter::manifest(Repository repository, Digest d
                                                 "fetching the manifest from its backend");
   if (!body && body.error().code != Code::kTooLarge) co_return as_outage(body.error());
   auto parsed = Manifest::parse(body.value_or(""), "");
+  if (!parsed && is_listed && catalog_.has_upstream(repository)) {
+    const Result<> legible = body ? check_manifest_is_legible(*body) : std::unexpected(body.error());
+    if (!legible) co_return as_outage(Error(legible.error()).within("the upstream's manifest " + digest.str()));
+  }
   if (!parsed) co_return fail(Code::kNotFound, "{} is not a manifest", digest.str());
   KR_CO_TRY(const auto unresolved, co_await translate(catalog_, repository, parsed->references));
 

@@ -217,6 +217,12 @@ TEST_F(RegistryTest, ANestedTagListIsRefused) {
   EXPECT_THAT(listed("app/tags/"), HasSubstr("nested more than 72 levels"));
 }
 
+TEST_F(RegistryTest, NestedReferrersAreNotAMissingList) {
+  serve_pages(1, [](int /*page*/) { return R"({"x":)" + std::string(500, '[') + std::string(500, ']') + "}"; });
+  auto upstream = registry();
+  EXPECT_EQ(run(upstream.names("app/referrers/sha256:0/", "", 10)).error().code, Code::kProtocol);
+}
+
 TEST(LentSecrets, AreBoundedByTheirBytes) {
   const std::string secret(16 << 10, 's');
   const std::size_t count = cache_budget(CacheKind::kLentSecrets) / secret.size() + 1;
