@@ -78,7 +78,7 @@ Code code_of(int status) {
 }
 
 Error error_from(int status, std::string_view body, std::string_view what) {
-  constexpr std::size_t kShown = 200;
+  constexpr std::size_t kShown = 400;
   body = trim_end(body, "\r\n");
   return Error{code_of(status), fmt::format("{}: HTTP {}: {}", what, status, body.empty() ? std::string(reason_of(status)) : abbreviate(body, kShown))};
 }

@@ -84,7 +84,7 @@ Result<std::unique_ptr<Store>> Store::open(Options options) {
   if (::stat(o.uploads_path.c_str(), &uploads) != 0) return fail_errno(errno, fmt::format("stat {}", o.uploads_path.string()));
   if (blobs.st_dev != uploads.st_dev) {
     return fail(Code::kInvalidArgument,
-                "{} and {} are on different filesystems, so uploads cannot be renamed into place; put them on the same filesystem",
+                "{} and {} are on different filesystems, so uploads cannot be renamed into place; set blobs.path and blobs.uploads_path on one filesystem",
                 o.path.string(), o.uploads_path.string());
   }
   KR_TRY(store->lock_, file::open(o.path / kLockFile, O_RDWR | O_CREAT));

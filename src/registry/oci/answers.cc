@@ -59,7 +59,7 @@ std::string_view advice(Code code) {
     case Code::kOutcomeUnknown:
       return "; the write may or may not have been applied: read it back or retry";
     case Code::kDiskFull:
-      return "; free disk space on that node or push to another node (reads still work)";
+      return "; reads still work";
     default:
       return "";
   }
