@@ -12,8 +12,9 @@ class DownloadReader final : public blobs::SwarmReader {
       : scheduler_(scheduler), name_(std::move(name)), info_(std::move(info)) {}
 
   const MetaInfo& metainfo() const override { return info_.metainfo; }
-  net::Task<void> start(const blob::Upload& into) override {
-    KR_CO_TRY(auto file, p2p::window_over(info_, into.fd(), into.midstate_log()));
+  net::Task<void> start(std::shared_ptr<blob::Upload> into) override {
+    // The swarm keeps the file open after the copy has ended. The upload tells the ledger so.
+    KR_CO_TRY(auto file, p2p::window_over(info_, into->fd(), into->midstate_log(), into));
     KR_CO_TRY(download_, co_await scheduler_.download_into(name_, info_, std::move(file)));
     co_return Result<>();
   }

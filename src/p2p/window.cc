@@ -52,10 +52,11 @@ Result<std::shared_ptr<Torrent>> open_window(const TorrentInfo& info, const std:
   return window;
 }
 
-Result<std::shared_ptr<Torrent>> window_over(const TorrentInfo& info, int fd, std::shared_ptr<blob::MidstateLog> log) {
+Result<std::shared_ptr<Torrent>> window_over(const TorrentInfo& info, int fd, std::shared_ptr<blob::MidstateLog> log,
+                                             std::shared_ptr<void> reservation) {
   UniqueFd own(::fcntl(fd, F_DUPFD_CLOEXEC, 0));
   if (!own) return fail_errno(errno, "duplicating a file descriptor");
-  return std::make_shared<Window>(info, std::move(own), kPiecesMax, nullptr, std::move(log));
+  return std::make_shared<Window>(info, std::move(own), kPiecesMax, std::move(reservation), std::move(log));
 }
 
 Result<> erase_piece(const Torrent& window, std::uint32_t piece) {

@@ -17,7 +17,8 @@ Result<std::shared_ptr<Torrent>> open_window(const TorrentInfo& info, const std:
                                              std::uint64_t bytes, std::shared_ptr<void> reservation);
 
 /// A window as large as the blob, in a file that the caller keeps. The midstates of its pieces go to `log`.
-Result<std::shared_ptr<Torrent>> window_over(const TorrentInfo& info, int fd, std::shared_ptr<blob::MidstateLog> log);
+Result<std::shared_ptr<Torrent>> window_over(const TorrentInfo& info, int fd, std::shared_ptr<blob::MidstateLog> log,
+                                             std::shared_ptr<void> reservation);
 
 /// Frees a piece's space. The kernel may zero its pages in place, so a window must never be read by sendfile.
 Result<> erase_piece(const Torrent& window, std::uint32_t piece);

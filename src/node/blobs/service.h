@@ -81,7 +81,7 @@ class SwarmReader {
   virtual ~SwarmReader() = default;
   virtual const MetaInfo& metainfo() const = 0;
   /// Downloads into the upload's file and midstate log, in any order. Call it before the two below.
-  virtual net::Task<void> start(const blob::Upload& into) = 0;
+  virtual net::Task<void> start(std::shared_ptr<blob::Upload> into) = 0;
   /// The pieces that follow those of the last call, at least one. kDeadlineExceeded if none arrives within `timeout`.
   virtual net::Task<blob::VerifiedPieces> next(Duration timeout) = 0;
   /// Disconnects at once, so that this node can become the swarm's source. Nothing is written afterwards.

@@ -67,7 +67,7 @@ net::Task<void> SwarmCopies::receive(std::string name, Digest digest, Copy& copy
                                                             .reserve = blob::Reserve::kHalf,
                                                             .piece_length = metainfo.piece_length,
                                                             .origin = UploadHints::Origin::kSwarm}));
-  KR_CO_CHECK(co_await copy.reader->start(*copy.session->upload));
+  KR_CO_CHECK(co_await copy.reader->start(copy.session->upload));
   while (!copy.is_claimed && copy.session->received < metainfo.length) {
     if (system_clock().monotonic() - copy.polled_at.load() > kUnpolledMax)
       co_return fail(Code::kUnavailable, "no node waits for this copy");
