@@ -206,7 +206,10 @@ net::Task<bool> Uploads::push(std::shared_ptr<Session> session, Digest digest) {
 net::Task<void> Uploads::push_again(Digest digest) {
   KR_CO_TRY(auto opened, co_await file_pool_.run([this, digest] { return store_.open_blob(digest); }));
   const auto file = std::make_shared<const blob::Blob>(std::move(opened));
-  KR_CO_TRY(const UploadId id, co_await start_upload({.digest = digest, .bytes = file->bytes, .reserve = blob::Reserve::kKept}));
+  // Nobody knows whose it was, and without a repository all would have it. `repair images` gives it back to its images.
+  KR_CO_TRY(Repository repository, Repository::parse("kraken/recovered"));
+  UploadHints hints{.digest = digest, .bytes = file->bytes, .repository = std::move(repository), .is_kept = true};
+  KR_CO_TRY(const UploadId id, co_await start_upload(std::move(hints)));
   const auto at = std::make_shared<std::uint64_t>(0);
   http::BodyReader read = [this, file, at](std::span<char> into) {
     return file_pool_.run([file, at, into]() -> Result<std::size_t> {

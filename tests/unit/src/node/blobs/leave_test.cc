@@ -310,6 +310,8 @@ TEST_F(ScrubberTest, FilesWhoseRecordsWereLostAreGivenNewOnes) {
     ASSERT_TRUE(found.readable());
     EXPECT_EQ(found.row->holders.size(), 2U);
     for (const std::size_t owner : cluster_.owners(digest)) EXPECT_TRUE(cluster_.holds(owner, digest));
+    const auto members = cluster_.run(cluster_.metadata().blobs.get_members(digest)).value();
+    EXPECT_EQ(members, std::vector{Repository::parse("kraken/recovered").value()}) << "no team may read another's";
   }
   EXPECT_FALSE(std::filesystem::exists(damaged));
   scrubber_->now();
