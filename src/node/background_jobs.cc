@@ -187,7 +187,8 @@ void BackgroundJobs::make_repair() {
                             .idle = eviction.idle,
                             .interval = eviction.interval,
                             .backends = external_.backends.get(),
-                            .pinned = [this] { return tasks::pinned_blobs(*metadata_.client); }},
+                            .pinned = [this] { return tasks::pinned_blobs(*metadata_.client); },
+                            .orphans = [this] { return storage_.orphans(); }},
       *metadata_.client, *storage_.blobs, *storage_.files, *runtime_.pool, workers_, runtime_.loops->next());
 }
 

@@ -78,7 +78,7 @@ def test_what_cannot_fit_evicts_nothing_and_what_can_spares_open_layers(kraken):
             node.pull_blob(CACHE, digest_of(huge))
 
         refused = mirror.run("cache", "pin", f"{CACHE}:huge")
-        assert refused.returncode != 0 and "budget for pins" in refused.stderr, refused
+        assert refused.returncode != 0 and "budget for pins" in refused.stdout, refused
         assert mirror.layers_on(node) >= set(layers)
 
         with download(node, layers[0]) as oldest:
@@ -89,6 +89,44 @@ def test_what_cannot_fit_evicts_nothing_and_what_can_spares_open_layers(kraken):
             kept = mirror.layers_on(node) & set(layers)
             assert layers[0] in kept and len(kept) == 2
             assert digest_of(oldest.read()) == layers[0]
+
+
+def test_files_without_a_record_are_evicted(kraken):
+    with full_mirror(kraken, nodes=1, agents=0) as mirror:
+        node = mirror.nodes[0]
+        pushed = node.push_image("team-a/app", "v1", [os.urandom(10 * MB)])[1]
+        evicted = [os.urandom(22 * MB) for _ in range(2)]
+        for layer in evicted:
+            check_pull(node, CACHE, digest_of(layer)[-8:], mirror.upstream.image(digest_of(layer)[-8:], [layer]), [layer])
+        cache_layer(mirror, 60 * MB)
+        last = cache_layer(mirror, 21 * MB)
+        node.stop()
+        for layer in evicted:
+            name = digest_of(layer).removeprefix("sha256:")
+            Path(node.folder, "disk/blobs", name[:2], name[2:4], name).write_bytes(layer)
+        mirror.wait_ready([node.start()])
+
+        node.push_image("team-a/app", "v2", [os.urandom(60 * MB)])
+        assert not mirror.layers_on(node) & {last, *map(digest_of, evicted)}
+        assert all(digest_of(node.pull_blob("team-a/app", digest)) == digest for digest in pushed)
+
+
+def test_concurrent_pulls_of_large_layers_leave_the_whole_cache_evictable(kraken):
+    with full_mirror(kraken, nodes=3, agents=0, max_replica=3) as mirror:
+        mirror.nodes[0].push_image("team-a/app", "v1", [os.urandom(16 * MB)])
+        layers = [os.urandom(18 * MB) for _ in range(8)]
+        manifests = [mirror.upstream.image(f"v{index}", [layer]) for index, layer in enumerate(layers)]
+
+        def pull_all(client):
+            for turn in range(len(layers)):
+                index = (turn + 2 * client) % len(layers)
+                check_pull(mirror.nodes[(turn + client) % 3], CACHE, f"v{index}", manifests[index], [layers[index]])
+
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(pull_all, range(4)))
+        digest = digest_of(large := os.urandom(55 * MB))
+        mirror.nodes[0].push_image("team-a/app", "v2", [large])
+        wait_for(lambda: all(digest in mirror.layers_on(node) for node in mirror.nodes), 60, "every node makes room for it")
 
 
 class Layers(dict):

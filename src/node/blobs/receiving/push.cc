@@ -277,6 +277,8 @@ net::Task<std::vector<metadata::Holder>> Uploads::place_quorum(std::shared_ptr<S
         const Duration grace = std::max(options_.place_grace, (*enough_at - began) / 2);
         wait = *enough_at + grace - now;
         if (std::ranges::includes(silent, placing->running) || wait <= Duration::zero()) co_return placing->placed;
+      } else if (placing->running.empty() && !placing->placed.empty() && session->hints.origin == UploadHints::Origin::kBackend) {
+        co_return placing->placed;  // the backend has it too
       } else if (placing->running.empty() && now - began < options_.place_patience && placers.may_ask_again()) {
         if (!again_at) again_at = now + kAskAgain;
         wait = *again_at - now;
@@ -318,6 +320,8 @@ net::Task<StoreId> Uploads::place_remotely(std::string label, std::shared_ptr<Se
       auto waited = co_await follower->ended_event.wait(seen, std::chrono::minutes(1));
       if (!waited && waited.error().code == Code::kCancelled) co_return std::unexpected(std::move(waited).error());
     }
+    if (!follower->result && follower->result.error().code == Code::kDiskFull && session->hints.origin == UploadHints::Origin::kBackend)
+      co_return std::unexpected(follower->result.error());  // it has waited for space once
     if (!follower->result) break;
     auto placed = co_await peers_.call(label, api::kBetweenNodes.place({follower->transfer, digest}), {.user = session->hints.user});
     if (placed) co_return placed;

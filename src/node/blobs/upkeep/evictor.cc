@@ -30,7 +30,8 @@ struct Evictor::Scan {
   blob::Survey found;
   std::set<Digest> pinned;
   std::size_t rows = 0;
-  std::size_t unmarked = 0;  // rows of large blobs that look required
+  std::size_t unmarked = 0;             // rows of large blobs that look required
+  std::vector<std::size_t> named = {};  // the hashes of the digests that this store holds, until the walk
 };
 
 Evictor::Evictor(EvictorOptions options, metadata::Client& metadata, Service& blobs, blob::Store& store,
@@ -83,7 +84,11 @@ net::Task<> Evictor::serve() {
 
 net::Task<bool> Evictor::may_go(Digest digest, const std::set<Digest>& pinned) {
   if (pinned.contains(digest)) co_return false;
-  KR_CO_TRY(const auto found, co_await metadata_.blobs.get(digest, false, metadata::Read::kLocal));
+  const bool is_stray = strays_.contains(digest);
+  const auto read = is_stray ? metadata::Read::kLinearizable : metadata::Read::kLocal;
+  KR_CO_TRY(const auto found, co_await metadata_.blobs.get(digest, false, read));
+  if (is_stray && is_spare(found, store_.id())) co_return true;
+  strays_.forget(digest);
   if (!may_leave(digest, found, store_.id(), kAnyBlob)) co_return false;
   co_return co_await can_get_back(*options_.backends, metadata_, digest, *found.row, metadata::Read::kLinearizable);
 }
@@ -110,9 +115,11 @@ net::Task<> Evictor::evict_all(std::vector<blob::Cached> victims) {
 }
 
 net::Task<std::uint64_t> Evictor::evict(blob::Cached blob, Evictable what) {
-  const auto evicted = co_await blobs_.cache.evict(blob.digest, what);
+  const auto evicted =
+      co_await (strays_.contains(blob.digest) ? evict_stray(blob.digest, what) : blobs_.cache.evict(blob.digest, what));
   if (evicted || evicted.error().code == Code::kCancelled) co_return evicted;
   const Error& error = evicted.error();
+  if (error.code == Code::kOutcomeUnknown) strays_.add(blob.digest);
   if (error.code != Code::kConflict && error.code != Code::kNotFound) {
     log::info("blobs.not_evicted", "digest={} error=\"{}\"", blob.digest.str(), error.detail);
     // Upstream blobs need no backend's response, so they go in the meantime.
@@ -126,6 +133,14 @@ net::Task<std::uint64_t> Evictor::evict(blob::Cached blob, Evictable what) {
   }
   ledger_.keep(blob.digest);
   co_return std::uint64_t{0};
+}
+
+net::Task<std::uint64_t> Evictor::evict_stray(Digest digest, Evictable what) {
+  KR_CO_TRY(const Orphans orphans, co_await pool_.run([this]() -> Result<Orphans> { return options_.orphans(); }));
+  const auto dropped = co_await blobs_.replicas.drop_stray(digest, orphans);
+  if (!dropped && dropped.error().code != Code::kConflict) co_return dropped;
+  strays_.forget(digest);
+  co_return dropped ? dropped : co_await blobs_.cache.evict(digest, what);
 }
 
 std::uint64_t Evictor::excess() const {
@@ -201,6 +216,8 @@ net::Task<> Evictor::scan_shard(Scan& scan, metadata::ShardId shard) {
     std::vector<blob::Cached> cached;
     for (const auto& [digest, row] : page.blobs) {
       if (row.holder(store_.id()) == nullptr) continue;
+      strays_.forget(digest);
+      if (!has_walked_) scan.named.push_back(std::hash<Digest>()(digest));
       KR_CO_TRY(const bool is_cached, co_await is_refetchable(scan, digest, row));
       if (!is_cached) {
         scan.found.required_bytes += row.size;
@@ -224,6 +241,19 @@ net::Task<> Evictor::scan_shard(Scan& scan, metadata::ShardId shard) {
   co_return Result<>();
 }
 
+Result<> Evictor::scan_strays(Scan& scan) {
+  // A shard that could not be read may name any file.
+  if (!scan.found.is_partial) {
+    for (const Digest& digest : std::exchange(scan.found.unrecorded, {})) strays_.add(digest);
+    if (!has_walked_ && options_.orphans() == Orphans::kGo) {
+      KR_CHECK(strays_.walk(std::move(scan.named)));
+      has_walked_ = true;
+    }
+  }
+  strays_.list(scan.found, scan.pinned);
+  return {};
+}
+
 net::Task<> Evictor::survey() {
   Scan scan{.found = ledger_.begin_survey(), .pinned = {}};
   KR_CO_TRY(scan.pinned, co_await options_.pinned());
@@ -232,6 +262,7 @@ net::Task<> Evictor::survey() {
     if (!scanned && scanned.error().code == Code::kCancelled) co_return scanned;
     if (!scanned) scan.found.is_partial = true;
   }
+  KR_CO_CHECK(co_await pool_.run([&] { return scan_strays(scan); }));
   first_doubted_ = first_doubted_ + kDoubtedMax < scan.unmarked ? first_doubted_ + kDoubtedMax : 0;
   has_surveyed_ = !scan.found.is_partial;
   const auto rows = static_cast<std::int64_t>(scan.rows + scan.pinned.size());

@@ -18,6 +18,7 @@
 #include "src/net/workers.h"
 #include "src/node/blobs/service.h"
 #include "src/node/blobs/upkeep/evictable.h"
+#include "src/node/blobs/upkeep/strays.h"
 #include "src/node/metadata/client.h"
 #include "storage/blob/store.h"
 
@@ -30,6 +31,7 @@ struct EvictorOptions {
   Duration interval = std::chrono::minutes(1);  // between two checks of the above
   const backend::Backends* backends = nullptr;  // required
   std::function<net::Task<std::set<Digest>>()> pinned;
+  std::function<Orphans()> orphans = [] { return Orphans::kGo; };  // may block
 };
 
 class Evictor {
@@ -48,6 +50,7 @@ class Evictor {
   net::Task<bool> may_go(Digest digest, const std::set<Digest>& pinned);
   /// Returns the bytes freed. If it fails, the ledger no longer counts on the blob.
   net::Task<std::uint64_t> evict(blob::Cached blob, Evictable what);
+  net::Task<std::uint64_t> evict_stray(Digest digest, Evictable what);
 
   /// Applies the thresholds and the idle time.
   net::Task<> trim();
@@ -59,6 +62,8 @@ class Evictor {
 
   net::Task<> survey();
   net::Task<> scan_shard(Scan& scan, metadata::ShardId shard);
+  /// May block.
+  Result<> scan_strays(Scan& scan);
   /// Whether the record lets this store's copy go, unless it is pinned.
   net::Task<bool> is_refetchable(Scan& scan, Digest digest, const metadata::BlobRow& row);
 
@@ -72,7 +77,9 @@ class Evictor {
   const MonotonicTime began_ = system_clock().monotonic();
   const WallTime began_wall_ = system_clock().wall();
   MonotonicTime next_trim_ = began_ + options_.interval;
+  Strays strays_{store_};
   bool has_surveyed_ = false;
+  bool has_walked_ = false;        // to find the strays of earlier processes
   std::size_t first_doubted_ = 0;  // see `is_refetchable`
   net::WorkerScope scope_;         // last
 };

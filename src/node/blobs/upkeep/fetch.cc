@@ -183,7 +183,8 @@ net::Task<StoreId> Replicas::place_here(std::string transfer, Digest digest) {
     }
   }
   if (!staged) {
-    // The answer to an earlier call may have been lost.
+    // The answer to an earlier call may have been lost. The lock waits out a removal that has its Leave already.
+    KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
     if (store_.has(digest)) co_return store_.id();
     co_return fail(Code::kNotFound, "transfer {} of blob {} not found on this node", transfer, digest.str());
   }

@@ -8,6 +8,7 @@
 #include "src/base/log.h"
 #include "src/node/blobs/counters.h"
 #include "src/node/blobs/upkeep/replicas.h"
+#include "src/node/blobs/upkeep/strays.h"
 #include "src/net/deadline.h"
 
 namespace kraken::blobs {
@@ -57,6 +58,19 @@ net::Task<void> Replicas::let_go_locked(Digest digest, metadata::BlobRow row, st
   KR_CO_CHECK(co_await remove_file(digest));
   counters().let_go.add();
   co_return Result<>();
+}
+
+net::Task<std::uint64_t> Replicas::drop_stray(Digest digest, Orphans orphans) {
+  KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
+  KR_CO_TRY(const auto found, co_await metadata_.blobs.get(digest));
+  // Nodes before cluster version 7 refuse a Leave of an arriving blob, and all replicas must decide alike.
+  const bool can_go = found.row ? found.readable() || metadata_.is_upgrade_finished() : orphans == Orphans::kGo;
+  if (!can_go || !is_spare(found, store_.id())) co_return fail(Code::kConflict, "the file of blob {} has to stay", digest.str());
+  KR_CO_TRY(const std::uint64_t bytes, co_await file_pool_.run([this, digest] { return store_.size_of(digest); }));
+  if (found.row) KR_CO_CHECK(co_await metadata_.blobs.leave(digest, store_.id(), found.row->generation, {}));
+  KR_CO_CHECK(co_await remove_file(digest));
+  counters().evicted_bytes.add(static_cast<double>(bytes));
+  co_return bytes;
 }
 
 net::Task<Scrubbed> Replicas::scrub(Digest digest, Orphans orphans) {

@@ -46,6 +46,8 @@ class Replicas : public Component {
   /// has said that it has the file. kConflict: it is an owner. kUnavailable: not every owner has it, or this node has
   /// not adopted that ring. kNotFound: there is nothing to let go of. After any error the file is still there.
   net::Task<void> let_go_here(Digest digest, std::uint64_t epoch);
+  /// Unlinks a file that its record can spare, and returns its size. kConflict: it has to stay.
+  net::Task<std::uint64_t> drop_stray(Digest digest, Orphans orphans);
   /// Compares this store's file with the record, both read under the digest's lock, and puts right what is safe.
   net::Task<Scrubbed> scrub(Digest digest, Orphans orphans = Orphans::kGo);
   /// Sets this node's file aside and then acts as `ensure_local`. `is_same_file` runs under the digest's lock, and may

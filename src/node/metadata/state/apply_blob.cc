@@ -257,8 +257,9 @@ void Applier::on(const Leave& command) {
   auto row = blob(command.digest);
   out_.blob = row;
   if (!row) return refuse(Refusal::kNoRecord);
-  if (row->state == BlobState::kArriving) return refuse(Refusal::kWrongState);
-  if (row->generation != command.generation) return refuse(Refusal::kWrongGeneration);
+  // Only nodes of cluster version 7 name the generation of an arriving blob, so older entries apply as they did.
+  if (row->generation != command.generation)
+    return refuse(row->state == BlobState::kArriving ? Refusal::kWrongState : Refusal::kWrongGeneration);
   if (row->holder(command.store) != nullptr && !row->has_durable_backend() && rules_.leave_keeps_last_holder) {
     const auto holds = [&](const StoreId& owner) {
       const Holder* holder = row->holder(owner);

@@ -229,6 +229,15 @@ TEST(Leave, OfAStoreThatIsNoHolderRenewsTheGenerationToo) {
   EXPECT_EQ(outcome.blob->generation, outcome.index);
 }
 
+TEST(Leave, WhileArrivingRenewsTheGenerationOfThePush) {
+  World world;
+  const std::uint64_t generation = world.arrive(kBlob, world.push());
+  world.arrive(kBlob, world.push());
+  ASSERT_TRUE(world.apply(Leave{kBlob, store(3), generation, {}}).done());
+  EXPECT_EQ(world.blob(kBlob)->state, BlobState::kArriving);
+  EXPECT_GT(world.blob(kBlob)->generation, generation);
+}
+
 TEST(Leave, OfTheLastHolderWhereABackendHasTheBlob) {
   World world;
   world.push_blob(kBlob, {1});

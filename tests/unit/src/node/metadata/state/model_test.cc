@@ -340,7 +340,8 @@ class LetGo final : public Actor {
     if (!row || (row->state == BlobState::kArriving && !sim.manners.scrub_waits_under_arriving)) {
       unlink_ = true;
     } else if (row->state == BlobState::kArriving) {
-      return finish(sim);
+      if (sim.rng.chance(0.8)) return finish(sim);
+      return sim.send(*this, Leave{of_, store(at_), row->generation, {}});  // eviction takes it as a stray
     } else if (!named && !sim.manners.unnamed_goes_through_leave) {
       unlink_ = true;
     } else if (!named || (at_ != sim.owners.first && at_ != sim.owners.second)) {

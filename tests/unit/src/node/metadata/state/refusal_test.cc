@@ -142,9 +142,10 @@ const std::vector<Row> kRows{
        return Enter{kBlob, holder(3), generation};
      }},
     {"LeaveWithoutARecord", Refusal::kNoRecord, [](World&) -> Command { return Leave{kBlob, store(3), 1, {}}; }},
-    {"LeaveWhileArriving", Refusal::kWrongState,
+    {"LeaveWithAnOldGenerationWhileArriving", Refusal::kWrongState,
      [](World& w) -> Command {
        const std::uint64_t generation = w.arrive(kBlob, w.push());
+       w.apply(Leave{kBlob, store(3), generation, {}});
        return Leave{kBlob, store(3), generation, {}};
      }},
     {"LeaveWithAnOldGeneration", Refusal::kWrongGeneration,
