@@ -32,6 +32,10 @@ Resources::Resources(Options settings, const ring::CurrentRing& current_ring, bl
   for (std::size_t i = 0; i < loops.size(); ++i) scopes.emplace_back(loops.at(i).executor());
 }
 
+Resources::~Resources() {
+  while (const std::size_t count = *open_uploads) open_uploads->wait(count);
+}
+
 std::string Component::new_name() {
   std::array<std::byte, 16> bytes{};
   random_bytes(bytes);
@@ -45,8 +49,10 @@ std::uint64_t Component::blob_bytes_max() const {
 }
 
 std::shared_ptr<blob::Upload> Component::shared(std::unique_ptr<blob::Upload> upload) {
-  return {upload.release(), [&pool = ingest_pool_](blob::Upload* ended) {
+  ++*resources_.open_uploads;
+  return {upload.release(), [&pool = ingest_pool_, count = resources_.open_uploads](blob::Upload* ended) {
             if (!pool.post([ended] { delete ended; })) delete ended;
+            if (--*count == 0) count->notify_all();
           }};
 }
 

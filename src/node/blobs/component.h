@@ -20,6 +20,8 @@ namespace kraken::blobs {
 /// Each member is constant or synchronizes itself. Owning this keeps all components alive (service.cc).
 struct Resources : std::enable_shared_from_this<Resources> {
   Resources(Options, const ring::CurrentRing&, blob::Store&, metadata::Client&, Peers&, net::Loops&);
+  /// Waits for the uploads that the swarm's last writes still own, because they use the store.
+  ~Resources();
   /// In turn, so that transfers use every core.
   net::Scope& scope() { return scopes[next_scope++ % scopes.size()]; }
   /// A request to another node, which fails with kUnavailable if that node hangs.
@@ -36,6 +38,7 @@ struct Resources : std::enable_shared_from_this<Resources> {
   JoinSwarm join_swarm;      // set before the first request; may be empty
   StopSeeding stop_seeding;  // the same
   const std::shared_ptr<LargeBuffers> large_buffers;
+  const std::shared_ptr<std::atomic<std::size_t>> open_uploads = std::make_shared<std::atomic<std::size_t>>(0);
   net::FilePool ingest_pool;
   net::FilePool file_pool;
   DigestLocks locks;

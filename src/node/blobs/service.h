@@ -60,7 +60,7 @@ struct Options {
   PieceLengths piece_lengths;
   std::uint32_t uploads_max = 512;                 // sessions with bytes at a time
   Duration upload_moves = std::chrono::minutes(1);  // one that was written to within this gives its place to no other
-  Duration upload_ttl = std::chrono::hours(6);     // a session, or staged bytes, that nobody touched for this long go
+  Duration upload_ttl = std::chrono::hours(6);     // a session that nobody touched for this long goes
   Duration have_timeout = std::chrono::seconds(2);  // for a holder to say that it has a file
   Duration place_grace = std::chrono::milliseconds(500);  // at least, for the owners beyond the write quorum
   Duration place_patience = std::chrono::seconds(3);  // how long nodes that nobody reaches are asked again, while too few took it

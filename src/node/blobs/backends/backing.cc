@@ -16,6 +16,11 @@ std::unexpected<Error> must_stay(const Digest& digest, std::string_view reason) 
   return fail(Code::kConflict, "cannot evict blob {}: {}", digest.str(), reason);
 }
 
+std::vector<BlobUser> without_recovered(std::vector<BlobUser> users) {
+  std::erase_if(users, [](const BlobUser& user) { return user.repository.str() == kRecoveredRepository; });
+  return users;
+}
+
 /// The durable backends that the blob's users rely on. Empty: they only cache it.
 Result<std::set<std::string>> required_backends(const backend::Backends& backends, const Digest& digest,
                                                 const metadata::BlobRow& row, const std::vector<BlobUser>& users) {
@@ -109,8 +114,9 @@ bool has_upstream(const backend::Backends& backends) {
 
 net::Task<bool> can_get_back(const backend::Backends& backends, metadata::Client& metadata, Digest digest,
                              metadata::BlobRow row, metadata::Read read) {
-  KR_CO_TRY(const auto users, co_await metadata.blobs.get_users(digest, {}, false, read));
-  if (users.size() >= metadata::state::kBlobUsersMax) co_return false;
+  KR_CO_TRY(const auto all, co_await metadata.blobs.get_users(digest, {}, false, read));
+  if (all.size() >= metadata::state::kBlobUsersMax) co_return false;
+  const std::vector<BlobUser> users = without_recovered(all);
   const auto required = required_backends(backends, digest, row, users);
   co_return required.has_value() && (!required->empty() || !users.empty() || row.is_cached());
 }
@@ -121,11 +127,12 @@ net::Task<Left> leave_to_backend(const backend::Backends& backends, metadata::Cl
   KR_CO_TRY(const auto found, co_await metadata.blobs.get(digest));
   KR_CO_CHECK(may_leave(digest, found, store, what));
   const metadata::BlobRow& row = *found.row;
-  KR_CO_TRY(const auto users, co_await metadata.blobs.get_users(digest));
-  if (users.size() >= state::kBlobUsersMax) {
-    log::warn("blobs.not_evicted", "digest={} error=\"{} or more repositories use it\"", digest.str(), users.size());
+  KR_CO_TRY(const auto all, co_await metadata.blobs.get_users(digest));
+  if (all.size() >= state::kBlobUsersMax) {
+    log::warn("blobs.not_evicted", "digest={} error=\"{} or more repositories use it\"", digest.str(), all.size());
     co_return must_stay(digest, "too many repositories use it");
   }
+  const std::vector<BlobUser> users = without_recovered(all);
 
   KR_CO_TRY(auto required, required_backends(backends, digest, row, users));
   for (const std::string& name : required) {
@@ -145,7 +152,7 @@ net::Task<Left> leave_to_backend(const backend::Backends& backends, metadata::Cl
     required.emplace(state::kCacheMarker);
   }
 
-  const state::Evict command{digest, store, row.generation, users, {required.begin(), required.end()}};
+  const state::Evict command{digest, store, row.generation, all, {required.begin(), required.end()}};
   KR_CO_TRY(const auto outcome, co_await metadata.propose(command));
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "eviction of " + digest.str()));
   co_return Left{.bytes = row.size, .lost_by = nullptr};

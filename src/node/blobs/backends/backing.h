@@ -8,6 +8,9 @@
 
 namespace kraken::blobs {
 
+/// Has the blobs whose records were lost with a quorum. No backend serves it, and it holds up no eviction.
+inline constexpr std::string_view kRecoveredRepository = "kraken/recovered";
+
 /// Brings a blob to a backend and notes it in the blob's record. An object that is there already counts only with a
 /// proof of its content: one of the right name and size may be cut or damaged all the same. True: the bytes were sent.
 /// kPending: it is still being deleted there.

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "src/base/log.h"
+#include "src/node/blobs/backends/backing.h"
 #include "src/node/blobs/counters.h"
 #include "src/node/blobs/receiving/uploads.h"
 #include "src/node/metadata/aliases.h"
@@ -207,7 +208,7 @@ net::Task<void> Uploads::push_again(Digest digest) {
   KR_CO_TRY(auto opened, co_await file_pool_.run([this, digest] { return store_.open_blob(digest); }));
   const auto file = std::make_shared<const blob::Blob>(std::move(opened));
   // Nobody knows whose it was, and without a repository all would have it. `repair images` gives it back to its images.
-  KR_CO_TRY(Repository repository, Repository::parse("kraken/recovered"));
+  KR_CO_TRY(Repository repository, Repository::parse(kRecoveredRepository));
   UploadHints hints{.digest = digest, .bytes = file->bytes, .repository = std::move(repository), .is_kept = true};
   KR_CO_TRY(const UploadId id, co_await start_upload(std::move(hints)));
   const auto at = std::make_shared<std::uint64_t>(0);

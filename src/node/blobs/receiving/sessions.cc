@@ -385,7 +385,8 @@ net::Task<void> Uploads::sweep() {
       std::erase_if(begun, [this](const UploadId& id) { return !sessions_.contains(id); });
     std::erase_if(begun_, [](const auto& entry) { return entry.second.empty(); });
   }
-  replicas_.discard_older_than(limit);
+  // A sender that still wants its copy sends it again.
+  replicas_.discard_older_than(system_clock().monotonic() - options_.upload_moves);
   for (const auto& session : idle) {
     if (session->received > 0)
       log::info("blobs.upload_expired", "upload={} bytes={}", session->id.str(), session->received.load());

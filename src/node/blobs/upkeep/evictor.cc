@@ -87,8 +87,10 @@ net::Task<bool> Evictor::may_go(Digest digest, const std::set<Digest>& pinned) {
   const bool is_stray = strays_.contains(digest);
   const auto read = is_stray ? metadata::Read::kLinearizable : metadata::Read::kLocal;
   KR_CO_TRY(const auto found, co_await metadata_.blobs.get(digest, false, read));
-  if (is_stray && is_spare(found, store_.id())) co_return true;
-  strays_.forget(digest);
+  if (is_stray) {
+    KR_CO_TRY(const StrayRules rules, co_await strays_.rules());
+    if (rules.is_spare(found)) co_return true;
+  }
   if (!may_leave(digest, found, store_.id(), kAnyBlob)) co_return false;
   co_return co_await can_get_back(*options_.backends, metadata_, digest, *found.row, metadata::Read::kLinearizable);
 }
@@ -136,11 +138,10 @@ net::Task<std::uint64_t> Evictor::evict(blob::Cached blob, Evictable what) {
 }
 
 net::Task<std::uint64_t> Evictor::evict_stray(Digest digest, Evictable what) {
-  KR_CO_TRY(const Orphans orphans, co_await pool_.run([this]() -> Result<Orphans> { return options_.orphans(); }));
-  const auto dropped = co_await blobs_.replicas.drop_stray(digest, orphans);
-  if (!dropped && dropped.error().code != Code::kConflict) co_return dropped;
-  strays_.forget(digest);
-  co_return dropped ? dropped : co_await blobs_.cache.evict(digest, what);
+  KR_CO_TRY(const StrayRules rules, co_await strays_.rules());
+  const auto dropped = co_await blobs_.replicas.drop_stray(digest, rules.orphans);
+  if (dropped || dropped.error().code != Code::kConflict) co_return dropped;
+  co_return co_await blobs_.cache.evict(digest, what);  // it may have been recorded since the survey
 }
 
 std::uint64_t Evictor::excess() const {
@@ -241,17 +242,17 @@ net::Task<> Evictor::scan_shard(Scan& scan, metadata::ShardId shard) {
   co_return Result<>();
 }
 
-Result<> Evictor::scan_strays(Scan& scan) {
+net::Task<> Evictor::scan_strays(Scan& scan) {
   // A shard that could not be read may name any file.
   if (!scan.found.is_partial) {
-    for (const Digest& digest : std::exchange(scan.found.unrecorded, {})) strays_.add(digest);
-    if (!has_walked_ && options_.orphans() == Orphans::kGo) {
-      KR_CHECK(strays_.walk(std::move(scan.named)));
-      has_walked_ = true;
+    for (const Digest& digest : scan.found.unrecorded) strays_.add(digest);
+    KR_CO_TRY(const StrayRules rules, co_await strays_.rules());
+    if (rules.orphans == Orphans::kGo && !std::exchange(has_walked_, true)) {
+      const auto walked = co_await strays_.walk(std::move(scan.named));
+      if (!walked) log::warn("blobs.files_not_listed", "error=\"{}\"", walked.error().detail);
     }
   }
-  strays_.list(scan.found, scan.pinned);
-  return {};
+  co_return co_await strays_.list(scan.found, scan.pinned);
 }
 
 net::Task<> Evictor::survey() {
@@ -262,7 +263,7 @@ net::Task<> Evictor::survey() {
     if (!scanned && scanned.error().code == Code::kCancelled) co_return scanned;
     if (!scanned) scan.found.is_partial = true;
   }
-  KR_CO_CHECK(co_await pool_.run([&] { return scan_strays(scan); }));
+  KR_CO_CHECK(co_await scan_strays(scan));
   first_doubted_ = first_doubted_ + kDoubtedMax < scan.unmarked ? first_doubted_ + kDoubtedMax : 0;
   has_surveyed_ = !scan.found.is_partial;
   const auto rows = static_cast<std::int64_t>(scan.rows + scan.pinned.size());

@@ -62,8 +62,7 @@ class Evictor {
 
   net::Task<> survey();
   net::Task<> scan_shard(Scan& scan, metadata::ShardId shard);
-  /// May block.
-  Result<> scan_strays(Scan& scan);
+  net::Task<> scan_strays(Scan& scan);
   /// Whether the record lets this store's copy go, unless it is pinned.
   net::Task<bool> is_refetchable(Scan& scan, Digest digest, const metadata::BlobRow& row);
 
@@ -77,7 +76,7 @@ class Evictor {
   const MonotonicTime began_ = system_clock().monotonic();
   const WallTime began_wall_ = system_clock().wall();
   MonotonicTime next_trim_ = began_ + options_.interval;
-  Strays strays_{store_};
+  Strays strays_{store_, metadata_, pool_, options_.orphans};
   bool has_surveyed_ = false;
   bool has_walked_ = false;        // to find the strays of earlier processes
   std::size_t first_doubted_ = 0;  // see `is_refetchable`

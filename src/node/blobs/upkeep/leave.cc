@@ -63,9 +63,9 @@ net::Task<void> Replicas::let_go_locked(Digest digest, metadata::BlobRow row, st
 net::Task<std::uint64_t> Replicas::drop_stray(Digest digest, Orphans orphans) {
   KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
   KR_CO_TRY(const auto found, co_await metadata_.blobs.get(digest));
-  // Nodes before cluster version 7 refuse a Leave of an arriving blob, and all replicas must decide alike.
-  const bool can_go = found.row ? found.readable() || metadata_.is_upgrade_finished() : orphans == Orphans::kGo;
-  if (!can_go || !is_spare(found, store_.id())) co_return fail(Code::kConflict, "the file of blob {} has to stay", digest.str());
+  // A push may have placed the file anew while this waited for the lock.
+  if (!StrayRules::current(metadata_, store_.id(), orphans).is_spare(found) || !store_.ledger().is_evictable(digest))
+    co_return fail(Code::kConflict, "the file of blob {} has to stay", digest.str());
   KR_CO_TRY(const std::uint64_t bytes, co_await file_pool_.run([this, digest] { return store_.size_of(digest); }));
   if (found.row) KR_CO_CHECK(co_await metadata_.blobs.leave(digest, store_.id(), found.row->generation, {}));
   KR_CO_CHECK(co_await remove_file(digest));
@@ -99,7 +99,9 @@ net::Task<Scrubbed> Replicas::scrub_locked(Digest digest, Orphans orphans) {
     KR_CO_CHECK(co_await remove_file(digest));
     co_return Scrubbed::kOrphan;
   }
-  if (!found.readable()) co_return bytes ? Scrubbed::kWaits : Scrubbed::kGood;
+  if (!found.readable() && !bytes) co_return Scrubbed::kGood;
+  // The commit may be among the writes that were lost with the quorum.
+  if (!found.readable()) co_return orphans == Orphans::kReturn ? Scrubbed::kReturned : Scrubbed::kWaits;
   const metadata::BlobRow& row = *found.row;
   const metadata::Holder* const named = row.holder(store_.id());
   if (bytes && *bytes != row.size) {

@@ -5,6 +5,7 @@
 #include "src/node/blobs/upkeep/placement.h"
 #include "src/node/blobs/upkeep/replicas.h"
 #include "src/node/blobs/upkeep/scrubber.h"
+#include "src/node/blobs/upkeep/strays.h"
 #include "tests/unit/src/node/blobs/cluster.h"
 
 namespace kraken::blobs {
@@ -61,6 +62,34 @@ TEST_F(Leave, ASurplusHolderLeavesTheRecordAndThenUnlinks) {
   EXPECT_FALSE(cluster_.holds(others_[0], digest_));
   EXPECT_GT(cluster_.record(digest_).row->generation, before);
   EXPECT_EQ(cluster_.record(digest_).row->holders.size(), 2U);
+}
+
+TEST_F(Leave, OnlyFilesThatTheClusterCanDoWithoutAreSpare) {
+  const StoreId store = cluster_.node(others_[0]).store->id();
+  const auto rules = [&](Orphans orphans) { return StrayRules::current(cluster_.metadata(), store, orphans); };
+  metadata::BlobFound found = cluster_.record(digest_);
+  EXPECT_FALSE(rules(Orphans::kGo).is_spare(found)) << "the recorded copies of a push may all be gone";
+  found.row->backends = {"bucket"};
+  EXPECT_TRUE(rules(Orphans::kGo).is_spare(found));
+  EXPECT_FALSE((StrayRules{.store = found.row->holders[0].store}).is_spare(found));
+
+  for (const auto& row : {std::optional(metadata::BlobRow()), std::optional<metadata::BlobRow>()}) {
+    found.row = row;
+    EXPECT_TRUE(rules(Orphans::kGo).is_spare(found));
+    EXPECT_FALSE(rules(Orphans::kReturn).is_spare(found));
+    EXPECT_FALSE(rules(Orphans::kStay).is_spare(found));
+  }
+}
+
+TEST_F(Leave, AFileWhoseCommitWasLostWithTheQuorumReturns) {
+  const std::string content = pattern(100'000, 'x');
+  const Digest digest = Digest::of(content);
+  ASSERT_TRUE(cluster_.run(cluster_.metadata().blobs.arrive(digest, cluster_.metadata().new_mark())));
+  const auto path = cluster_.node(0).store->path_of(digest);
+  std::filesystem::create_directories(path.parent_path());
+  std::ofstream(path, std::ios::binary) << content;
+  EXPECT_EQ(cluster_.run(cluster_.service(0).replicas.scrub(digest, Orphans::kReturn)), Scrubbed::kReturned);
+  EXPECT_TRUE(cluster_.record(digest).readable());
 }
 
 TEST_F(Leave, AnOwnerNeverDoes) {
