@@ -38,7 +38,7 @@ struct Body {
   bool is_fetched = false;  // from a backend, so it may use a part of the reserve
   /// With `grown`: the length that the receiver should reserve at once.
   std::optional<std::uint64_t> announced{};
-  std::string user{};       // whom the other node charges for the call; empty: this node
+  std::string user{};  // whom the other node charges for the call; empty: this node
 };
 
 struct Held {

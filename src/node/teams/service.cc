@@ -196,8 +196,8 @@ net::Task<> Service::measure() {
   {
     const std::scoped_lock lock(mutex_);
     largest_team_ = by_size.empty() ? ""
-                                    : fmt::format("Of the teams, {} stores the most, {}; see `kraken usage`", by_size.begin()->second,
-                                                  human_bytes(by_size.begin()->first));
+                                    : fmt::format("Of the teams, {} stores the most, {}; see `kraken usage`",
+                                                  by_size.begin()->second, human_bytes(by_size.begin()->first));
   }
   co_return co_await tidy_cached(repositories);
 }

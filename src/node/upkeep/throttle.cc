@@ -9,7 +9,7 @@ constexpr Duration kSamplePeriod = std::chrono::milliseconds(500);
 constexpr Duration kStepPauseMax = std::chrono::seconds(1);  // a step may have waited for a timeout
 constexpr double kPushWeight = 20;                           // a node sees only its own part of a push
 constexpr double kContendedStep = 16;
-constexpr double kPausePerStep = 7;
+constexpr double kPausePerStep = 3;
 
 }  // namespace
 

@@ -45,8 +45,8 @@ TEST(Midstates, ADownloadStoresThemAll) {
   const UniqueFd fd = file::open(folder.path() / "blob", O_RDWR | O_CREAT).value();
   const TorrentInfo info{.metainfo = blob.metainfo, .hashes = piece_hashes(blob.content, 64 << 10)};
   const net::Executor loop = blob.agent.loop.executor();
-  const auto download =
-      net::block_on(loop, blob.agent.scheduler->download_into("ns", info, window_over(info, fd.get(), log, nullptr).value()));
+  const auto download = net::block_on(
+      loop, blob.agent.scheduler->download_into("ns", info, window_over(info, fd.get(), log, nullptr).value()));
   for (std::uint64_t at = 0; at < blob.content.size();)
     at += net::block_on(loop, (*download)->readable(at, 60s)).value();
   EXPECT_EQ(log->hashes(blob.metainfo, 0, blob.metainfo.piece_count()).value(), info.hashes);

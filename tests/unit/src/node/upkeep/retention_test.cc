@@ -298,8 +298,8 @@ TEST(Throttle, PausesAfterEveryStepInProportionToPushes) {
     return seen;
   };
   using ::testing::Pair;
-  EXPECT_THAT(under_load(25, milliseconds(10)), ElementsAre(Pair(32U, milliseconds(35))));
-  EXPECT_THAT(under_load(3000, milliseconds(10)), ElementsAre(Pair(16U, milliseconds(70))));
+  EXPECT_THAT(under_load(25, milliseconds(10)), ElementsAre(Pair(32U, milliseconds(15))));
+  EXPECT_THAT(under_load(3000, milliseconds(10)), ElementsAre(Pair(16U, milliseconds(30))));
   EXPECT_THAT(under_load(3000, milliseconds(9000)), ElementsAre(Pair(16U, milliseconds(1000))));
   EXPECT_THAT(under_load(0, milliseconds(10)), ElementsAre(Pair(512U, milliseconds(0))));
 }
