@@ -8,6 +8,7 @@ The result runs on glibc 2.34 or later. glibc and libgcc stay the host's: they b
 import argparse
 import glob
 import os
+import platform
 import re
 import shutil
 import subprocess
@@ -20,7 +21,9 @@ COMPAT_SYMBOLS = {"arc4random", "arc4random_buf"}
 
 def libraries(binary: str, sysroot: str) -> dict[str, str]:
     """Name and path of every library that the loader takes for it, here or in the sysroot."""
-    trace = ["qemu-aarch64", "-L", sysroot, "-E", "LD_TRACE_LOADED_OBJECTS=1"] if sysroot else ["ldd"]
+    # Debian's come first. A newer compiler may have registered a libstdc++ that needs a newer libgcc than the target hosts have.
+    native = ["env", f"LD_LIBRARY_PATH=/lib/{platform.machine()}-linux-gnu", "ldd"]
+    trace = ["qemu-aarch64", "-L", sysroot, "-E", "LD_TRACE_LOADED_OBJECTS=1"] if sysroot else native
     said = subprocess.run([*trace, binary], check=True, stdout=subprocess.PIPE, text=True).stdout
     missing = re.findall(r"(\S+) => not found", said)
     if missing:
