@@ -8,14 +8,12 @@ from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from bench.clients import Clients
 from bench.figure import Figure
 from tests.support.harness import Cluster
 from tests.support.harness.released import released_binary
-
-Resource = TypeVar("Resource")
 
 
 @dataclass(frozen=True)
@@ -46,7 +44,7 @@ class Context(contextlib.ExitStack):
         self._shared: dict[object, Any] = {}
         self._seeds: dict[object, Iterator[int]] = defaultdict(lambda: itertools.count(1000))
 
-    def shared(self, fixture: Callable[["Context"], AbstractContextManager[Resource]]) -> Resource:
+    def shared[Resource](self, fixture: Callable[[Context], AbstractContextManager[Resource]]) -> Resource:
         """Set up `fixture` on first use, and keep it until the suite ends."""
         if fixture not in self._shared:
             self._shared[fixture] = self.enter_context(fixture(self))

@@ -3,15 +3,11 @@
 import statistics
 import time
 from collections.abc import Callable, Mapping, Sequence
-from typing import TypeVar
-
-Side = TypeVar("Side")
-Sample = TypeVar("Sample")
 
 SLICE_SECONDS = 0.5
 
 
-def interleave(measure: Callable[[Side], Sample], sides: Sequence[Side], runs: int) -> list[list[Sample]]:
+def interleave[Side, Sample](measure: Callable[[Side], Sample], sides: Sequence[Side], runs: int) -> list[list[Sample]]:
     """Measure each side once per run, in the order AB, BA, AB and so on. Returns the samples of each side."""
     samples: list[list[Sample]] = [[] for _ in sides]
     order = list(zip(sides, samples, strict=True))
@@ -22,7 +18,7 @@ def interleave(measure: Callable[[Side], Sample], sides: Sequence[Side], runs: i
     return samples
 
 
-def interleave_slices(measure: Callable[[Side, float], float], sides: Sequence[Side], runs: int, seconds: float) -> list[list[float]]:
+def interleave_slices[Side](measure: Callable[[Side, float], float], sides: Sequence[Side], runs: int, seconds: float) -> list[list[float]]:
     """Like `interleave`, but a run of `seconds` is the mean of short slices. `measure` is passed the length of a slice."""
     slices = max(round(seconds / SLICE_SECONDS), 1)
     return means(interleave(lambda side: measure(side, seconds / slices), sides, runs * slices), slices)

@@ -12,12 +12,11 @@ KRAKEN_BUILD_PACKAGES=(
   libmariadb-dev libsqlite3-dev libtomlplusplus-dev libnghttp2-dev
 )
 # Also for optimised and instrumented builds, simulators and benchmarks.
-KRAKEN_PACKAGES=("${KRAKEN_BUILD_PACKAGES[@]}" llvm-19 libclang-rt-19-dev libgtest-dev libgmock-dev python3-pip curl skopeo zstd iproute2)
+KRAKEN_PACKAGES=("${KRAKEN_BUILD_PACKAGES[@]}" llvm-19 libclang-rt-19-dev libgtest-dev libgmock-dev curl skopeo zstd iproute2)
 # For scripts/test without options.
-KRAKEN_RUNNER_PACKAGES=(libgtest-dev libgmock-dev python3-pytest python3-pytest-timeout python3-pytest-xdist python3-yaml python3-h2 rocksdb-tools)
+KRAKEN_RUNNER_PACKAGES=(libgtest-dev libgmock-dev rocksdb-tools)
 # For scripts/test --all.
-KRAKEN_TEST_PACKAGES=("${KRAKEN_RUNNER_PACKAGES[@]}" python3-jsonschema python3-markdown-it python3-selenium
-  tinyproxy-bin libnss-wrapper redis-tools mariadb-server-core mariadb-client-core)
+KRAKEN_TEST_PACKAGES=("${KRAKEN_RUNNER_PACKAGES[@]}" tinyproxy-bin libnss-wrapper redis-tools mariadb-server-core mariadb-client-core)
 # For scripts/test --full: linters, a browser, Prometheus, and the tools that build and test packages.
 KRAKEN_CHECK_PACKAGES=(clang-format-19 clang-tidy-19 debhelper rpm patchelf lintian systemd systemd-container dbus
   shellcheck fish zsh openssh-server sudo nginx libnginx-mod-stream chromium chromium-driver fonts-inter-variable prometheus)
@@ -85,6 +84,18 @@ They run on any Linux with glibc 2.34; see docs/start/install.md. To run the qui
     sed -unE 's,^dlstatus:[0-9]+:([0-9]+).*,[\1/200],p; s,^pmstatus:.*:([0-9]{2})[.][0-9]{4}:.*,[1\1/200],p' | show_progress Installing ||
     die "apt-get install failed; $log ends with:"$'\n'"$(grep -vE '^(dl|pm)status:' "$log" | tail -n 15)"
   rm "$log"
+}
+
+# use_python [GROUP]: makes `python3` that of build/venv, which has the release in .python-version and this group of pyproject.toml.
+use_python() {
+  local venv=$KRAKEN_ROOT/build/venv python
+  python=python$(<"$KRAKEN_ROOT/.python-version")
+  if [ ! -x "$venv/bin/$python" ]; then
+    (cd "$KRAKEN_ROOT" && "$python" -m venv --clear "$venv") || die "tests and benchmarks need $python with its venv module; install it and run this again"
+  fi
+  PATH=$venv/bin:$PATH
+  [ $# -eq 0 ] || python3 -m pip install --quiet --disable-pip-version-check --group "$KRAKEN_ROOT/pyproject.toml:$1" >&2 ||
+    die "pip could not install the group $1 of pyproject.toml; check the network"
 }
 
 # package_of_commit: prints the Debian package in dist/ that was built from the checked-out source, if there is one.

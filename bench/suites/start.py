@@ -22,7 +22,7 @@ from bench.suites.fleet import NODES, Deployed, start_secured
 from tests.support.harness import ROOT, require_program, wait_for
 
 NAME = "bench.invalid"
-NEW_CONTAINERD = "v2.4.3"
+NEW_CONTAINERD = "v2.4.4"
 GO_GZIP = "CONTAINERD_DISABLE_PIGZ=1 CONTAINERD_DISABLE_IGZIP=1"
 
 # Takes "direct", "plain", "preheated" or "unpacked", and containerd's environment.

@@ -16,7 +16,7 @@ from tests.deploy.sandbox import ADDRESS, Sandbox
 from tests.support.harness import ROOT
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1200), pytest.mark.needs("containerd", "podman", "busybox", "go")]
-NEWEST = "v2.4.3"
+NEWEST = "v2.4.4"
 UPSTREAMS = ["docker.io", "quay.test"]
 REGISTRIES = [*UPSTREAMS, "other.test", "private.corp.test", "private.corp.test:5000"]
 HOSTS = {"public": ["registry-1.docker.io", "quay.test", "other.test", "mirror.test"], "private": ["private.corp.test", "private-mirror.test"]}

@@ -5,7 +5,7 @@ usage: python3 -m tests.lint.new_files BUILD [--all] [--fix]
 first_release.txt lists the older files. clang-tidy reads the files that changed in the day before the last commit, or since. Its clean
 results are cached in ~/.cache/kraken-lint or $KRAKEN_LINT_CACHE, keyed by the file, its project headers and its command. With --all it reads
 every file, and ignores the cache.
---fix formats the files in place. ruff and mypy are installed from PyPI into BUILD/lint."""
+--fix formats the files in place."""
 
 import concurrent.futures
 import hashlib
@@ -23,23 +23,11 @@ CPP = (".cc", ".h")
 TIDY = "clang-tidy-19"
 FORMAT = "clang-format-19"
 RECENT_SECONDS = 24 * 3600
-PYTHON_TOOLS = ("ruff==0.17.7", "mypy==2.4.1")
 
 
 def run(*words: str | Path, cwd: Path | None = None) -> tuple[int, str]:
     done = subprocess.run([str(word) for word in words], cwd=cwd, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
     return done.returncode, done.stdout
-
-
-def python_tools(build: Path) -> Path:
-    """Where they are, installed if need be."""
-    folder = build / "lint" / "-".join(PYTHON_TOOLS).replace("==", "-")
-    if not (folder / "complete").exists():
-        code, said = run(sys.executable, "-m", "pip", "install", "--quiet", "--upgrade", "--target", folder, *PYTHON_TOOLS)
-        if code != 0:
-            sys.exit(f"pip cannot install {' '.join(PYTHON_TOOLS)}:\n{said}")
-        (folder / "complete").touch()
-    return folder
 
 
 def new_files(root: Path) -> list[str]:
@@ -163,10 +151,8 @@ def main() -> None:
             else:
                 for path in group:
                     keys[path].touch()
-    environment = python_tools(build)
-    os.environ["PYTHONPATH"] = str(environment)
     if scripts:
-        code, said = run(environment / "bin" / "ruff", "check", *(["--fix"] if fix else []), *scripts, cwd=root)
+        code, said = run(sys.executable, "-m", "ruff", "check", *(["--fix"] if fix else []), *scripts, cwd=root)
         problems += [said] if code != 0 else []
     typed = [path for path in scripts if "tests" not in path.relative_to(root).parts]
     if typed:

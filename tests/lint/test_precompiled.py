@@ -7,7 +7,7 @@ import subprocess
 from tests.support.harness import ROOT
 
 PROJECT = """
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.25...4.4)
 project(sample CXX)
 include(cmake/kraken.cmake)
 add_executable(sample main.cc)

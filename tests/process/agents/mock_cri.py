@@ -17,7 +17,7 @@ from tests.support.harness.peers import field
 
 
 class Call(socketserver.BaseRequestHandler):
-    server: "MockRuntime"
+    server: MockRuntime
 
     def handle(self) -> None:
         connection = h2.connection.H2Connection(h2.config.H2Configuration(client_side=False, header_encoding="ascii"))

@@ -20,8 +20,8 @@ class Image:
     name: str  # the digest that it is pushed by
     body: bytes = field(repr=False)
     blobs: dict[str, bytes] = field(repr=False, compare=False)
-    children: tuple["Image", ...] = ()
-    subject: "Image | None" = field(default=None, repr=False)
+    children: tuple[Image, ...] = ()
+    subject: Image | None = field(default=None, repr=False)
 
     @property
     def sha256(self) -> str:

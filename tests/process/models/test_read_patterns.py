@@ -51,7 +51,7 @@ class Reader:
             self.ranges[:1] = [(at, end)] if at < end else []
         return self.is_refused or not self.ranges
 
-    def finish(self) -> "Reader":
+    def finish(self) -> Reader:
         wait_for(lambda: self.step(10 * SLACK), 180, f"{self.path} is complete or refused")
         return self
 

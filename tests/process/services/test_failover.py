@@ -25,7 +25,7 @@ IMAGE = make_image("failover", layer=b"layer")
 class Redis:
     """Speaks only TLS."""
 
-    def __init__(self, site: "RedisSite", port: int, *lines: str, sentinel: bool = False) -> None:
+    def __init__(self, site: RedisSite, port: int, *lines: str, sentinel: bool = False) -> None:
         self.host, self.port, self.pem = site.host(210), port, site.pem
         self.address, self.password = f"{self.host}:{port}", SENTINEL_PASSWORD if sentinel else PASSWORD
         config = Path(site.folder, f"redis-{port}", "redis.conf")

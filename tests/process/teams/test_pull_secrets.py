@@ -13,7 +13,7 @@ from tests.support.harness import ROOT, digest_of, random_bytes, request, requir
 from tests.support.harness.access import basic, bearer
 from tests.support.harness.private_registry import password_of
 
-CONTAINERD_2 = "github.com/containerd/containerd/v2@v2.4.3"
+CONTAINERD_2 = "github.com/containerd/containerd/v2@v2.4.4"
 
 
 @pytest.mark.cluster(nodes=3, agents=2)

@@ -16,7 +16,7 @@ from urllib.parse import parse_qs, quote, unquote, urlsplit
 from tests.support.harness.mock_server import MockServer
 from tests.support.harness.paths import ROOT
 
-CLIENTS = ("2.8.0", "0.36.2")
+CLIENTS = ("2.9.0", "0.36.2")
 TOKEN = "hf_theClustersOwnToken"
 PORT, CDN_PORT = 8080, 8081
 LFS_SUFFIXES = (".safetensors", ".bin", ".parquet")

@@ -62,13 +62,13 @@ def cpu_seconds() -> float:
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, Any, None]:
+def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, Any]:
     item.stash[CPU_BEFORE] = cpu_seconds()
     yield
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_teardown(item: pytest.Item) -> Generator[None, Any, None]:
+def pytest_runtest_teardown(item: pytest.Item) -> Generator[None, Any]:
     """For the JUnit report. A cluster that several tests use counts for the last one."""
     yield
     item.user_properties.append(("cpu_seconds", round(cpu_seconds() - item.stash[CPU_BEFORE], 2)))
@@ -87,12 +87,12 @@ def forbid_skip_in_ci(report: Any) -> None:
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_make_collect_report() -> Generator[None, Any, None]:
+def pytest_make_collect_report() -> Generator[None, Any]:
     forbid_skip_in_ci((yield).get_result())
 
 
 @pytest.hookimpl(hookwrapper=True, tryfirst=True)
-def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any]:
     report = (yield).get_result()
     forbid_skip_in_ci(report)
     while thread_errors:

@@ -25,7 +25,7 @@ class Process:
 
     registry_port: int
 
-    def __init__(self, cluster: "Cluster", role: str, index: int, host: str) -> None:
+    def __init__(self, cluster: Cluster, role: str, index: int, host: str) -> None:
         self.cluster, self.role, self.index, self.host = cluster, role, index, host
         self.name = f"{role}{index}"
         self.folder = os.path.join(cluster.folder, self.name)

@@ -15,7 +15,7 @@ class Artifact:
     def __set_name__(self, owner: type, name: str) -> None:
         self.target = name
 
-    def __get__(self, tools: "Tools", owner: type) -> str:
+    def __get__(self, tools: Tools, owner: type) -> str:
         path = tools.build / self.path
         require(path.exists(), f"{path} is missing; build the target {self.target}")
         return str(path)

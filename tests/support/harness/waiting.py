@@ -3,13 +3,11 @@
 import os
 import time
 from collections.abc import Callable
-from typing import TypeVar
 
-T = TypeVar("T")
 SLACK = float(os.environ.get("KRAKEN_TEST_SLACK", "1"))
 
 
-def wait_for(condition: Callable[[], T], seconds: float, what: str, interval: float = 0.02) -> T:
+def wait_for[T](condition: Callable[[], T], seconds: float, what: str, interval: float = 0.02) -> T:
     """Polls `condition` and returns its first true result."""
     end = time.monotonic() + seconds * SLACK
     while True:

@@ -62,7 +62,7 @@ class Cluster:
 class Server(ThreadingHTTPServer):
     daemon_threads = True
 
-    def __init__(self, cluster: Cluster, node: type["Node"]) -> None:
+    def __init__(self, cluster: Cluster, node: type[Node]) -> None:
         super().__init__(("127.0.0.1", 0), node)
         self.cluster = cluster
         threading.Thread(target=self.serve_forever, daemon=True).start()

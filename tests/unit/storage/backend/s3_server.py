@@ -28,7 +28,7 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any
 
-MOTO = "moto[server]==5.2.1"
+MOTO = "moto[server]==5.2.7"
 
 
 def packages() -> str:
