@@ -7,7 +7,7 @@ from pathlib import Path
 
 from tests.support.harness import ROOT, require_program
 
-VERSION = "v2.4.3"
+VERSION = "v2.4.4"
 PROGRAMS = ("containerd", "containerd-shim-runc-v2", "ctr")
 
 

@@ -60,7 +60,7 @@ struct Options {
   PieceLengths piece_lengths;
   std::uint32_t uploads_max = 512;                 // sessions with bytes at a time
   Duration upload_moves = std::chrono::minutes(1);  // one that was written to within this gives its place to no other
-  Duration upload_ttl = std::chrono::hours(6);     // a session, or staged bytes, that nobody touched for this long go
+  Duration upload_ttl = std::chrono::hours(6);     // a session that nobody touched for this long goes
   Duration have_timeout = std::chrono::seconds(2);  // for a holder to say that it has a file
   Duration place_grace = std::chrono::milliseconds(500);  // at least, for the owners beyond the write quorum
   Duration place_patience = std::chrono::seconds(3);  // how long nodes that nobody reaches are asked again, while too few took it
@@ -84,7 +84,7 @@ class SwarmReader {
   virtual ~SwarmReader() = default;
   virtual const MetaInfo& metainfo() const = 0;
   /// Downloads into the upload's file and midstate log, in any order. Call it before the two below.
-  virtual net::Task<void> start(const blob::Upload& into) = 0;
+  virtual net::Task<void> start(std::shared_ptr<blob::Upload> into) = 0;
   /// The pieces that follow those of the last call, at least one. kDeadlineExceeded if none arrives within `timeout`.
   virtual net::Task<blob::VerifiedPieces> next(Duration timeout) = 0;
   /// Disconnects at once, so that this node can become the swarm's source. Nothing is written afterwards.

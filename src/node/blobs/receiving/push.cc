@@ -4,6 +4,7 @@
 #include <set>
 
 #include "src/base/log.h"
+#include "src/node/blobs/backends/backing.h"
 #include "src/node/blobs/counters.h"
 #include "src/node/blobs/receiving/uploads.h"
 #include "src/node/metadata/aliases.h"
@@ -206,7 +207,10 @@ net::Task<bool> Uploads::push(std::shared_ptr<Session> session, Digest digest) {
 net::Task<void> Uploads::push_again(Digest digest) {
   KR_CO_TRY(auto opened, co_await file_pool_.run([this, digest] { return store_.open_blob(digest); }));
   const auto file = std::make_shared<const blob::Blob>(std::move(opened));
-  KR_CO_TRY(const UploadId id, co_await start_upload({.digest = digest, .bytes = file->bytes, .reserve = blob::Reserve::kKept}));
+  // Nobody knows whose it was, and without a repository all would have it. `repair images` gives it back to its images.
+  KR_CO_TRY(Repository repository, Repository::parse(kRecoveredRepository));
+  UploadHints hints{.digest = digest, .bytes = file->bytes, .repository = std::move(repository), .is_kept = true};
+  KR_CO_TRY(const UploadId id, co_await start_upload(std::move(hints)));
   const auto at = std::make_shared<std::uint64_t>(0);
   http::BodyReader read = [this, file, at](std::span<char> into) {
     return file_pool_.run([file, at, into]() -> Result<std::size_t> {
@@ -274,6 +278,8 @@ net::Task<std::vector<metadata::Holder>> Uploads::place_quorum(std::shared_ptr<S
         const Duration grace = std::max(options_.place_grace, (*enough_at - began) / 2);
         wait = *enough_at + grace - now;
         if (std::ranges::includes(silent, placing->running) || wait <= Duration::zero()) co_return placing->placed;
+      } else if (placing->running.empty() && !placing->placed.empty() && session->hints.origin == UploadHints::Origin::kBackend) {
+        co_return placing->placed;  // the backend has it too
       } else if (placing->running.empty() && now - began < options_.place_patience && placers.may_ask_again()) {
         if (!again_at) again_at = now + kAskAgain;
         wait = *again_at - now;
@@ -315,6 +321,8 @@ net::Task<StoreId> Uploads::place_remotely(std::string label, std::shared_ptr<Se
       auto waited = co_await follower->ended_event.wait(seen, std::chrono::minutes(1));
       if (!waited && waited.error().code == Code::kCancelled) co_return std::unexpected(std::move(waited).error());
     }
+    if (!follower->result && follower->result.error().code == Code::kDiskFull && session->hints.origin == UploadHints::Origin::kBackend)
+      co_return std::unexpected(follower->result.error());  // it has waited for space once
     if (!follower->result) break;
     auto placed = co_await peers_.call(label, api::kBetweenNodes.place({follower->transfer, digest}), {.user = session->hints.user});
     if (placed) co_return placed;
