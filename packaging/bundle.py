@@ -21,7 +21,7 @@ COMPAT_SYMBOLS = {"arc4random", "arc4random_buf"}
 
 def libraries(binary: str, sysroot: str) -> dict[str, str]:
     """Name and path of every library that the loader takes for it, here or in the sysroot."""
-    # Debian's come first. A newer compiler may have registered a libstdc++ that needs a newer libgcc than the target hosts have.
+    # Debian's come before those that a newer compiler has registered with the loader.
     native = ["env", f"LD_LIBRARY_PATH=/lib/{platform.machine()}-linux-gnu", "ldd"]
     trace = ["qemu-aarch64", "-L", sysroot, "-E", "LD_TRACE_LOADED_OBJECTS=1"] if sysroot else native
     said = subprocess.run([*trace, binary], check=True, stdout=subprocess.PIPE, text=True).stdout
@@ -60,27 +60,38 @@ def relocate(path: str, search_path: str) -> None:
     subprocess.run(["patchelf", "--set-rpath", search_path, path], check=True)
 
 
-def add_copyright(prefix: str, paths: list[str], sysroot: str) -> None:
-    bundled = {os.path.basename(os.path.realpath(sysroot + path)) for path in paths}
-    folder = os.path.join(prefix, "share", "doc", "kraken", "libraries")
-    os.makedirs(folder, exist_ok=True)
+def library_owners(sysroot: str) -> dict[str, str]:
+    """The Debian package of each library, by file name."""
+    owners: dict[str, str] = {}
     for listing in glob.glob(f"{sysroot}/var/lib/dpkg/info/*.list"):
-        owner = os.path.basename(listing).removesuffix(".list").partition(":")[0]
         with open(listing, encoding="utf-8", errors="replace") as file:
-            if bundled.intersection(re.findall(r"^(?:/usr)?/lib/\w+-linux-gnu/(.+)", file.read(), re.MULTILINE)):
-                shutil.copyfile(f"{sysroot}/usr/share/doc/{owner}/copyright", os.path.join(folder, owner))
+            names = re.findall(r"^(?:/usr)?/lib/\w+-linux-gnu/(.+)", file.read(), re.MULTILINE)
+        owners |= dict.fromkeys(names, os.path.basename(listing).removesuffix(".list").partition(":")[0])
+    return owners
+
+
+def debian_file(link: str, owners: dict[str, str]) -> str:
+    """Where Debian points the link. ldconfig repoints it to a newer file that someone has put beside Debian's."""
+    for path in map(os.path.realpath, [link, *sorted(glob.glob(f"{link}.*"))]):
+        if os.path.basename(path) in owners:
+            return path
+    raise SystemExit(f"bundle.py: {link} is from no Debian package; build in a container with packaging/Containerfile")
 
 
 def bundle(prefix: str, sysroot: str) -> None:
     binary = os.path.join(prefix, "bin", "kraken")
     folder = os.path.join(prefix, "lib", "kraken")
-    needed = libraries(binary, sysroot)
+    copyrights = os.path.join(prefix, "share", "doc", "kraken", "libraries")
+    needed, owners = libraries(binary, sysroot), library_owners(sysroot)
     os.makedirs(folder, exist_ok=True)
+    os.makedirs(copyrights, exist_ok=True)
     for name, path in sorted(needed.items()):
         if GLIBC.match(name):
             continue
-        copy = os.path.join(folder, name)
-        shutil.copyfile(sysroot + path, copy)  # follows the link: one file under the name that is asked for
+        original, copy = debian_file(sysroot + path, owners), os.path.join(folder, name)
+        owner = owners[os.path.basename(original)]
+        shutil.copyfile(f"{sysroot}/usr/share/doc/{owner}/copyright", os.path.join(copyrights, owner))
+        shutil.copyfile(original, copy)
         os.chmod(copy, 0o644)
         relocate(copy, "$ORIGIN")
     relocate(binary, "$ORIGIN/../lib/kraken")
@@ -88,7 +99,6 @@ def bundle(prefix: str, sysroot: str) -> None:
     target = ["--target=aarch64-linux-gnu", f"--sysroot={sysroot}"] if sysroot else []
     subprocess.run(["clang-19", *target, "-shared", "-fPIC", "-O2", "-s", "-Wl,-z,relro,-z,now", "-o", compat, source], check=True)
     os.chmod(compat, 0o644)
-    add_copyright(prefix, [path for name, path in needed.items() if not GLIBC.match(name)], sysroot)
 
 
 def main() -> None:
