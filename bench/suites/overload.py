@@ -134,7 +134,7 @@ def flood(context: Context) -> Iterator[Figure]:
         for kind, code in (("pulls", "200"), ("pushes", "201")):
             served = partial(site.total, "kr_http_requests_total", server="proxy", code=code)
             enough = served() + 2 * FLOOD_CONNECTIONS
-            sender = multiprocessing.Process(target=send_flood, args=(site, kind == "pushes"))
+            sender = multiprocessing.get_context("fork").Process(target=send_flood, args=(site, kind == "pushes"))
             with contextlib.ExitStack() as stack:
                 sender.start()
                 stack.callback(sender.kill)

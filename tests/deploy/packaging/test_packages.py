@@ -10,7 +10,6 @@ import os
 import re
 import shutil
 import signal
-import ssl
 import subprocess
 import sys
 import tarfile
@@ -271,7 +270,7 @@ def test_the_services_run_under_systemd(work: str) -> None:
 def test_the_tarball_runs_wherever_it_is_put(work: str) -> None:
     folder = f"{work}/glibc"
     with tarfile.open(the_only(f"{work}/dist/*.tar.gz")) as tar:
-        tar.extractall(folder)
+        tar.extractall(folder, filter="fully_trusted")
     top = the_only(f"{folder}/kraken-*")
     host = subprocess.run([sys.executable, f"{ROOT}/packaging/bundle.py", "--host-libraries", top], check=True, stdout=subprocess.PIPE, text=True).stdout
     for path in host.split():
@@ -306,10 +305,11 @@ def test_the_image_is_one_and_runs(work: str) -> None:
     settings = json.loads(blob(manifest["config"]))["config"]
     folder = f"{work}/image"
     with tarfile.open(fileobj=io.BytesIO(gzip.decompress(blob(manifest["layers"][0])))) as tar:
-        tar.extractall(folder, numeric_owner=True)
+        tar.extractall(folder, numeric_owner=True, filter="fully_trusted")
     root = Root(folder)
     write(root.path("etc/kraken/node.yaml"), CONFIG)  # as a mount would
-    assert read(root.path(ssl.get_default_verify_paths().openssl_cafile)).count("BEGIN CERTIFICATE") > 100
+    openssl_directory = subprocess.check_output(["/usr/bin/openssl", "version", "-d"], text=True).split('"')[1]
+    assert read(root.path(f"{openssl_directory}/cert.pem")).count("BEGIN CERTIFICATE") > 100
     health_check = settings["Healthcheck"]["Test"][1:]
     root.run(*health_check, code=4)
     with running(root, *settings["Entrypoint"], *settings["Cmd"], user=int(settings["User"].split(":")[0])):

@@ -72,7 +72,7 @@ def test_a_hanging_test_times_out_and_leaves_no_process(tmp_path: Path) -> None:
             time.sleep(100)
     """
     result = run_sample(tmp_path, source, "-n", "1")
-    assert result.returncode == 1 and "Timeout >3" in result.stdout, result.stdout
+    assert result.returncode == 1 and "Timeout (>3.0s)" in result.stdout, result.stdout
     assert not Path("/proc", (tmp_path / "orphan").read_text().strip()).exists()
 
 
