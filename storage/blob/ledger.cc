@@ -12,6 +12,9 @@ namespace {
 constexpr std::size_t kFetchedMax = 100'000;
 // An upload of unknown length gets at most this fraction of the spare space in advance.
 constexpr std::int64_t kAheadDivisor = 16;
+// A fetch is small up to this size, and up to this fraction of the reserve.
+constexpr std::int64_t kSmallFetchBytes = 1 << 20;
+constexpr std::int64_t kSmallFetchDivisor = 16;
 
 /// Sizes come from clients too, and sums of them must not overflow.
 std::int64_t to_signed(std::uint64_t bytes) {
@@ -270,7 +273,6 @@ void Ledger::grant(Request& request, Bytes spare) {
   if (claim == nullptr) return;
   const Bytes ahead = std::clamp<Bytes>((spare - reserve_) / kAheadDivisor, 0, to_signed(request.wish_.ahead_bytes));
   claim->resize(claim->granted_ + request.bytes_ + ahead);
-  if (spare < reserve_ && claim->reserve_ != Reserve::kUsed) is_borrowing_ = true;
 }
 
 void Ledger::decide(Request& request, Bytes spare, Stock stock) {
@@ -282,12 +284,17 @@ void Ledger::decide(Request& request, Bytes spare, Stock stock) {
   const Bytes floor = known == Outlook::kAboveReserve ? reserve_ : reserve_ / 2;
   const bool may_improve = has_hope(request, spare, stock);
   const bool stays_admitted = request.state_ == kAdmitted && known < Outlook::kOnceClosed;
-  if (may_improve && last_survey_ <= request.surveys_before_ && !stays_admitted) {
+  // A manifest has a deadline, so it goes ahead of surveys and evictions. Eviction restores the reserve afterwards.
+  const bool goes_ahead = request.wish_.reserve == Reserve::kHalf && known < Outlook::kOnceClosed &&
+                          request.bytes_ <= std::min(kSmallFetchBytes, reserve_ / kSmallFetchDivisor) &&
+                          unpromised() - request.bytes_ >= reserve_ / 2;
+  if (may_improve && last_survey_ <= request.surveys_before_ && !stays_admitted && !goes_ahead) {
     request.state_ = kUnsure;
   } else if (known == Outlook::kNever) {
     request.state_ = may_improve && survey_.is_partial ? kBlocked : kRefused;
-  } else if (request.wish_.claim == nullptr || spare >= floor) {
+  } else if (request.wish_.claim == nullptr || spare >= floor || goes_ahead) {
     grant(request, spare);
+    if (request.wish_.claim != nullptr && known != Outlook::kAboveReserve) is_borrowing_ = true;
   } else if (known == Outlook::kOnceClosed) {
     request.state_ = kBlocked;
   } else {

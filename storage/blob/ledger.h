@@ -4,6 +4,7 @@
 // - A request is refused only if it would not fit without any cached blob, and nothing is evicted for it.
 // - Blobs are evicted only for requests that they will satisfy, and only blobs that nobody has open.
 // - Only cached content may lie in the reserve, and in half of it at most. It does if eviction cannot avoid that.
+//   A small fetch also does until eviction has caught up.
 //
 // Only the metadata knows which blobs may go. An evictor reports that in a `Survey`, and carries out the `Plan`.
 // Threads: any. Lifetime: owned by a shared_ptr. It outlives claims and requests; a Hold keeps it alive.

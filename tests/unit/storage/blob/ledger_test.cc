@@ -322,6 +322,21 @@ TEST_F(FullLedger, FreedSpaceGoesToTheRequestThatItWasEvictedFor) {
   EXPECT_EQ(blocked.state(), State::kAdmitted);
 }
 
+TEST_F(FullLedger, AManifestDoesNotWaitForTheEvictionsOfLayers) {
+  const Ledger::Request layer(*ledger_, push_of(40));
+  Ledger::Claim manifest(*ledger_, Reserve::kHalf);
+  EXPECT_EQ(Ledger::Request(*ledger_, {&manifest, Reserve::kHalf, 1}).state(), State::kGranted);
+  EXPECT_EQ(layer.state(), State::kAdmitted);
+  EXPECT_EQ(ledger_->plan().victims.size(), 3U);
+}
+
+TEST_F(FullLedger, EvictionRestoresWhatAManifestTookOfTheReserve) {
+  Ledger::Claim manifest(*ledger_, Reserve::kHalf);
+  ASSERT_TRUE(manifest.grow(1));
+  ASSERT_TRUE(manifest.use(1, [] { return Result<>(); }));
+  EXPECT_EQ(ledger_->plan().victims.size(), 1U);
+}
+
 TEST_F(FullLedger, AQuestionEvictsNothing) {
   EXPECT_EQ(Ledger::Request(*ledger_, {.bytes = 60}).state(), State::kGranted);
   EXPECT_EQ(Ledger::Request(*ledger_, {.bytes = 61}).state(), State::kRefused);
