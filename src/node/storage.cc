@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "consensus/group/identity.h"
+#include "src/api/uber.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
 #include "src/core/repository_pattern.h"
@@ -76,8 +77,9 @@ Result<> Storage::open_catalog() {
     const auto fetch_blob = [this](const Repository& repository, Digest digest) {
       return blobs->cache.restore(repository.str(), digest);
     };
-    backend_access.emplace(catalog::BackendAccess{
-        *backends, fetch_blob, runtime_.workers, runtime_.jobs_loop->executor(), config_.build_index.upstream_tag_ttl});
+    backend_access.emplace(catalog::BackendAccess{*backends, fetch_blob, runtime_.workers,
+                                                  runtime_.jobs_loop->executor(), config_.build_index.upstream_tag_ttl,
+                                                  std::bind_front(&Storage::ask_other_nodes, this)});
   }
   KR_TRY(catalog::Policy rules, policy());
   catalog =
@@ -134,6 +136,20 @@ catalog::ManifestReader Storage::manifest_reader() {
   return [this](const Repository& repository, Digest digest) {
     return content->read(content::Permit::for_repair(repository), digest, kManifestBytesMax);
   };
+}
+
+/// A node that is asked in this way asks nobody else. If it has no access either, the upstream is taken to be down.
+net::Task<Digest> Storage::ask_other_nodes(QualifiedTag name) {
+  for (const peers::Member& member : metadata_.nodes.members()) {
+    if (member.label == runtime_.label || !metadata_.liveness->serves(member.label)) continue;
+    auto request = api::kBuildIndex.get_tag({.tag = {name}, .upstream = {true}});
+    const auto reply = co_await metadata_.nodes.call(member.label, std::move(request));
+    if (reply && TagTraits::parse(reply->traits).is_mirrored) co_return reply->body.digest;
+    // A node that lacks the upstream also responds with 404, but blames nobody.
+    if (!reply && (reply.error().blame != Blame::kNode || reply.error().code == Code::kCancelled))
+      co_return std::unexpected(reply.error());
+  }
+  co_return fail(Code::kUnavailable, "no other node can look up {}", name.str());
 }
 
 /// The owner file names the cluster and its number of quorum recoveries at the last full check. It keeps new or

@@ -44,6 +44,7 @@ class Storage {
   std::unique_ptr<remotes::Replication> replication;
 
  private:
+  net::Task<Digest> ask_other_nodes(QualifiedTag name);
   Result<> open_catalog();
   Result<catalog::Policy> policy();
   std::vector<std::string> nodes_before(const Digest& key) const;

@@ -50,6 +50,8 @@ struct BackendAccess {
   net::Workers& workers;
   net::Executor executor;  // on which imports run
   Duration upstream_ttl{};
+  /// Has another node resolve a tag at an upstream that this one cannot use. kNotFound is the upstream's.
+  std::function<net::Task<Digest>(QualifiedTag)> ask_other_nodes = {};
 };
 
 struct TagRead {

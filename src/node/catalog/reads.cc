@@ -30,9 +30,8 @@ TagTraits traits_of(const Catalog& catalog, const QualifiedTag& name, const TagR
 net::Task<TagFound> find_upstream_tag(BackendImporter* importer, QualifiedTag name) {
   TagFound found;
   if (importer == nullptr) co_return found;
-  const auto digest = co_await importer->upstream_tag(std::move(name));
-  if (!digest && digest.error().code != Code::kNotFound) co_return std::unexpected(digest.error());
-  if (digest) found.row = TagRow{.digest = *digest, .provenance = {.origin = Origin::kCached}};
+  KR_CO_TRY(const Digest digest, co_await importer->upstream_tag(std::move(name)));
+  found.row = TagRow{.digest = digest, .provenance = {.origin = Origin::kCached}};
   co_return found;
 }
 

@@ -60,6 +60,10 @@ def filled(folder: str, leave: int) -> Iterator[None]:
 def wrong_password(site: Site, node: Node) -> Iterator[None]:
     yield
     assert site.upstream.failed_logins > 0
+    # The node is ready, so a load balancer sends clients to it. The second pull is of a cached tag that has moved.
+    for layer in (os.urandom(200_000), os.urandom(200_000)):
+        check_pull(node, "upstream/moving", "latest", site.upstream.image("latest", [layer]), [layer])
+    assert node.registry("GET", "/v2/upstream/moving/manifests/absent").status == 404
     Path(f"{node.folder}.password").write_text(PASSWORD, encoding="ascii")
 
 

@@ -199,7 +199,7 @@ net::Task<TagFound> BackendImporter::follow_upstream(const backend::Place& place
                                                      Intent intent) {
   if (known.row && catalog_.protection(name.repository, name.tag).from_overwrite) co_return known;
   const WallTime asked = system_clock().wall();
-  const auto answer = co_await ask_upstream(place, name, known);
+  const auto answer = co_await ask_any_node(place, name, known);
   if (!answer && answer.error().code == Code::kCancelled) co_return std::unexpected(answer.error());
   const bool is_hub = place.backend->hub() != nullptr;
   if (!answer && is_hub && backends_.hub_catalog().is_importing(name))
@@ -220,6 +220,20 @@ net::Task<UpstreamTags::Answer> BackendImporter::ask_upstream(const backend::Pla
     return ask_upstream_now(place, name, known, std::move(run));
   };
   return upstream_tags_.ask(name.str(), known.row.has_value(), std::move(request));
+}
+
+net::Task<UpstreamTags::Answer> BackendImporter::ask_any_node(const backend::Place& place, QualifiedTag name,
+                                                              TagFound known) {
+  const MonotonicTime deadline =
+      system_clock().monotonic() + (known.row ? UpstreamTags::kLateAfter : UpstreamTags::kFirstPatience);
+  const auto own = co_await ask_upstream(place, name, known);
+  if (own || own.error().blame != Blame::kAccess) co_return own;
+  const Duration left = deadline - system_clock().monotonic();
+  if (left <= Duration::zero() || !ask_other_nodes_ || place.backend->hub() != nullptr) co_return own;
+  const auto digest = co_await net::with_deadline(left, ask_other_nodes_(std::move(name)));
+  if (digest) co_return UpstreamTags::Answer{*digest};
+  if (digest.error().code != Code::kNotFound && digest.error().code != Code::kCancelled) co_return own;
+  co_return std::unexpected(digest.error());
 }
 
 net::Task<UpstreamTags::Answer> BackendImporter::ask_upstream_now(const backend::Place& place, QualifiedTag name,
