@@ -139,23 +139,19 @@ net::Task<std::string> Storage::read_manifest(Repository repository, Digest dige
   co_return co_await content->read(content::Permit::for_repair(repository), digest, kManifestBytesMax);
 }
 
-/// A node that is asked in this way asks nobody else.
-net::Task<Digest> Storage::ask_other_nodes(QualifiedTag name, Error own) {
-  constexpr int kAskedMax = 2;
-  int asked = 0;
+/// A node that is asked in this way asks nobody else. If it has no access either, the upstream is taken to be down.
+net::Task<Digest> Storage::ask_other_nodes(QualifiedTag name) {
   for (const peers::Member& member : metadata_.nodes.members()) {
-    if (member.label == runtime_.label || !metadata_.liveness->serves(member.label) || asked == kAskedMax) continue;
+    if (member.label == runtime_.label || !metadata_.liveness->serves(member.label)) continue;
     auto request = api::kBuildIndex.get_tag({.tag = {name}, .upstream = {true}});
     const auto reply = co_await metadata_.nodes.call(member.label, std::move(request));
-    if (reply) co_return reply->body.digest;
-    if (reply.error().is_withheld() || reply.error().code == Code::kCancelled) co_return std::unexpected(reply.error());
-    if (reply.error().blame == Blame::kNode) continue;
-    ++asked;
-    // The agent need not try these nodes again.
-    own = own.as(Code::kUnavailable);
-    own.blame = Blame::kBackend;
+    if (reply && TagTraits::parse(reply->traits).is_mirrored) co_return reply->body.digest;
+    // A node that lacks the upstream also responds with 404, but blames nobody.
+    if (!reply && (reply.error().blame != Blame::kNode || reply.error().is_withheld() ||
+                   reply.error().code == Code::kCancelled))
+      co_return std::unexpected(reply.error());
   }
-  co_return std::unexpected(std::move(own));
+  co_return fail(Code::kUnavailable, "no other node can look up {}", name.str());
 }
 
 /// The owner file names the cluster and its number of quorum recoveries at the last full check. It keeps new or

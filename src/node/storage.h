@@ -45,7 +45,7 @@ class Storage {
 
  private:
   net::Task<std::string> read_manifest(Repository repository, Digest digest);
-  net::Task<Digest> ask_other_nodes(QualifiedTag name, Error own);
+  net::Task<Digest> ask_other_nodes(QualifiedTag name);
   Result<> open_catalog();
   Result<catalog::Policy> policy();
   std::vector<std::string> nodes_before(const Digest& key) const;

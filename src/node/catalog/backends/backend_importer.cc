@@ -8,7 +8,6 @@
 #include "src/net/parallel.h"
 #include "src/node/blobs/backends/proof.h"
 #include "src/node/blobs/backends/stall_watch.h"
-#include "src/node/blobs/backends/turns.h"
 #include "src/node/blobs/upkeep/evictable.h"
 #include "src/node/catalog/backends/backend_versions.h"
 #include "src/node/catalog/manifest_push.h"
@@ -227,15 +226,17 @@ net::Task<UpstreamTags::Answer> BackendImporter::ask_upstream(const backend::Pla
 
 net::Task<UpstreamTags::Answer> BackendImporter::ask_any_node(const backend::Place& place, QualifiedTag name,
                                                               TagFound known) {
-  const MonotonicTime began = system_clock().monotonic();
+  const MonotonicTime deadline =
+      system_clock().monotonic() + (known.row ? UpstreamTags::kLateAfter : UpstreamTags::kFirstPatience);
   const auto own = co_await ask_upstream(place, name, known);
-  if (own || known.row || own.error().blame != Blame::kAccess) co_return own;
-  const bool has_waited = system_clock().monotonic() - began >= blobs::Turns::kSilenceMax;
-  if (has_waited || !ask_other_nodes_ || place.backend->hub() != nullptr) co_return own;
-  const auto digest = co_await net::with_deadline(kLookupTimeout, ask_other_nodes_(name, own.error()));
+  if (own || own.error().blame != Blame::kAccess) co_return own;
+  const Duration left = deadline - system_clock().monotonic();
+  if (left <= Duration::zero() || !ask_other_nodes_ || place.backend->hub() != nullptr) co_return own;
+  const auto digest = co_await net::with_deadline(left, ask_other_nodes_(std::move(name)));
   if (digest) co_return UpstreamTags::Answer{*digest};
-  if (digest.error().blame == Blame::kNode && digest.error().code != Code::kCancelled) co_return own;
-  co_return std::unexpected(digest.error());
+  const Error& error = digest.error();
+  if (error.code != Code::kNotFound && error.code != Code::kCancelled && !error.is_withheld()) co_return own;
+  co_return std::unexpected(error);
 }
 
 net::Task<UpstreamTags::Answer> BackendImporter::ask_upstream_now(const backend::Place& place, QualifiedTag name,

@@ -93,7 +93,7 @@ class BackendImporter {
   // Tags of an upstream.
   net::Task<TagFound> follow_upstream(const backend::Place& place, QualifiedTag name, TagFound known, Intent intent);
   net::Task<UpstreamTags::Answer> ask_upstream(const backend::Place& place, QualifiedTag name, TagFound known);
-  /// The same. If this node has neither a cached value nor access to the upstream, other nodes ask for it.
+  /// The same. If this node has no access to the upstream, another node asks for it.
   net::Task<UpstreamTags::Answer> ask_any_node(const backend::Place& place, QualifiedTag name, TagFound known);
   /// Also takes a late answer, for which nobody may be waiting.
   net::Task<UpstreamTags::Answer> ask_upstream_now(const backend::Place& place, QualifiedTag name, TagFound known,
@@ -124,7 +124,7 @@ class BackendImporter {
   metadata::Client& metadata_ = catalog_.metadata();
   UpstreamLists& lists_;
   const std::function<net::Task<>(Repository, Digest)> fetch_blob_;
-  const std::function<net::Task<Digest>(QualifiedTag, Error)> ask_other_nodes_;
+  const std::function<net::Task<Digest>(QualifiedTag)> ask_other_nodes_;
   const Duration upstream_ttl_;
   TtlCache<std::optional<Digest>> resolved_{CacheKind::kResolvedTags};  // by repository:tag
   TtlCache<Lookup> lookups_{CacheKind::kLateLookups};                   // the same, and the catalog's value
