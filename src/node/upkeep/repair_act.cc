@@ -215,6 +215,9 @@ net::Task<RepairProgress> Repair::Impl::progress(std::uint64_t request, std::uin
 }
 
 net::Task<std::vector<RepairStep>> Repair::Impl::preview(std::string label, std::size_t limit) {
+  // A node that has not been probed yet would seem to need nothing.
+  const auto is_probed = [this](const ring::Member& member) { return stores.contains(member.label); };
+  if (!std::ranges::all_of(blobs.ring()->members(), is_probed)) KR_CO_CHECK(co_await probe());
   std::vector<RepairStep> steps;
   std::vector<ShardId> shards;
   for (const auto& [shard, state] : led) shards.push_back(shard);
