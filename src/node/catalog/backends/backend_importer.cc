@@ -226,14 +226,16 @@ net::Task<UpstreamTags::Answer> BackendImporter::ask_any_node(const backend::Pla
                                                               TagFound known) {
   const MonotonicTime deadline =
       system_clock().monotonic() + (known.row ? UpstreamTags::kLateAfter : UpstreamTags::kFirstPatience);
-  const auto own = co_await ask_upstream(place, name, known);
+  auto own = co_await ask_upstream(place, name, known);
   if (own || own.error().blame != Blame::kAccess) co_return own;
   const Duration left = deadline - system_clock().monotonic();
   if (left <= Duration::zero() || !ask_other_nodes_ || place.backend->hub() != nullptr) co_return own;
   const auto digest = co_await net::with_deadline(left, ask_other_nodes_(std::move(name)));
   if (digest) co_return UpstreamTags::Answer{*digest};
-  if (digest.error().code != Code::kNotFound && digest.error().code != Code::kCancelled) co_return own;
-  co_return std::unexpected(digest.error());
+  const Error& error = digest.error();
+  if (error.code == Code::kNotFound || error.code == Code::kCancelled) co_return std::unexpected(error);
+  if (error.blame != Blame::kNode) own.error().blame = Blame::kBackend;  // so that the agent asks no further node
+  co_return own;
 }
 
 net::Task<UpstreamTags::Answer> BackendImporter::ask_upstream_now(const backend::Place& place, QualifiedTag name,

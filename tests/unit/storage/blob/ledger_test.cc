@@ -327,7 +327,8 @@ TEST_F(FullLedger, AManifestDoesNotWaitForTheEvictionsOfLayers) {
   Ledger::Claim manifest(*ledger_, Reserve::kHalf);
   EXPECT_EQ(Ledger::Request(*ledger_, {&manifest, Reserve::kHalf, 1}).state(), State::kGranted);
   EXPECT_EQ(layer.state(), State::kAdmitted);
-  EXPECT_EQ(ledger_->plan().victims.size(), 3U);
+  for (const char* const name : {"a", "b"}) std::ignore = ledger_->remove(Digest::of(name), 20);
+  EXPECT_EQ(ledger_->plan().victims.size(), 1U) << "one more blob goes for the manifest's byte";
 }
 
 TEST_F(FullLedger, EvictionRestoresWhatAManifestTookOfTheReserve) {
