@@ -103,7 +103,7 @@ MisplacedTags::Found MisplacedTags::found() const {
 }
 
 std::string MisplacedTags::note() const {
-  const auto [first, count] = found();
+  const auto [first, count, has_own] = found();
   if (count == 0) return {};
   std::vector<std::string> names;
   for (const QualifiedTag& name : first) names.push_back(name.str());
