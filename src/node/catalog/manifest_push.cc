@@ -353,6 +353,8 @@ net::Task<Written> store_manifest(Catalog& catalog, ManifestPush push) {
     list_refs(refs, push, id);
     for (const auto& level : below.brought)
       for (const ManifestPush& child : level) list_refs(refs, child, id);
+    const std::set<DigestName> known_missing(below.missing.begin(), below.missing.end());
+    std::erase_if(refs, [&](const state::AddRef& one) { return known_missing.contains(one.digest); });
     KR_CO_TRY(const auto without_record, co_await add_refs(catalog, refs, sizes));
     std::vector<DigestName> missing = names_of(without_record, push, below);
     missing.insert(missing.end(), below.missing.begin(), below.missing.end());
