@@ -44,6 +44,8 @@ void ClientOutcomes::record(const http::Operation& request, int status, const Re
   const bool has_failed = is_server_failure(status, end, route.api == Api::kUber && (is_push || checks_blob));
   // A ping or a token request can fail a pull, but its success proves nothing.
   if (!has_repository && !(is_registry && has_failed)) return;
+  // A list that only an upstream can complete fails while every pull works.
+  if (has_repository && route.need.verb == Verb::kList) return;
   Operation& operation = is_push ? pushes_ : pulls_;
   if (has_failed) {
     operation.failed.add();

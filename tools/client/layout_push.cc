@@ -4,6 +4,7 @@
 #include <set>
 
 #include "src/base/json.h"
+#include "tools/client/attachment_lists.h"
 
 namespace kraken::client {
 namespace {
@@ -68,8 +69,11 @@ class Staging {
     if (staged.manifest.parsed.subject) KR_CHECK(store(staged.manifest));
     KR_CHECK(send_attachments(staged));
     for (const auto& [subject, referrers] : unlisted_) {
-      KR_TRY(LayoutManifest list, extended_list(referrers_tag(subject), referrers));
+      KR_TRY(LayoutManifest list, LayoutManifest::of(index_with(referrers).dump()));
       staged.attachments.insert_or_assign(referrers_tag(subject), std::move(list));
+    }
+    for (auto& [tag, attachment] : staged.attachments) {
+      KR_TRY(attachment, with_present_entries(registry_, tag, std::move(attachment)));
     }
     return staged;
   }
@@ -222,20 +226,6 @@ class Staging {
         return fail(Code::kInvalidArgument, "the source has two attachments with the tag {}; save the image on its own",
                     one.name.tag);
     return found;
-  }
-
-  /// The index that the registry has under `tag`, if any, with these entries added.
-  Result<LayoutManifest> extended_list(const std::string& tag, const json& referrers) const {
-    const auto body = registry_.run(registry_.get_manifest(tag));
-    if (!body && body.error().code != Code::kNotFound) return std::unexpected(body.error());
-    json list = body ? json_or_null<json>(*body) : index_with(json::array());
-    if (!list.contains("manifests") || !list["manifests"].is_array())
-      return fail(Code::kAlreadyExists, "the destination's tag {} is not a list of referrers; delete it", tag);
-    std::set<std::string> listed;
-    for (const json& entry : list["manifests"]) listed.insert(string_at(entry, "/digest"));
-    for (const json& entry : referrers)
-      if (!listed.contains(string_at(entry, "/digest"))) list["manifests"].push_back(entry);
-    return LayoutManifest::of(list.dump());
   }
 
   Registry& registry_;

@@ -90,13 +90,33 @@ http::ClientRequest Registry::request(http::Method method, const std::string& pa
 }
 
 net::Task<http::ClientResponse> Registry::send(http::ClientRequest request, std::string what) {
+  // A wrong password in many requests at once would get the user locked out.
+  if (!first_result_ && !client_->options().credentials.fixed.password.empty()) {
+    KR_CO_TRY(const auto turn, co_await first_turn_.acquire(timeout_));
+    if (!first_result_) {
+      auto response = co_await exchange(std::move(request), std::move(what));
+      first_result_.emplace();
+      if (!response && response.error().refused == Refused::kLogin) {
+        response.error().detail += "; if the saved login is outdated, log in again";
+        first_result_ = std::unexpected(response.error());
+      }
+      co_return response;
+    }
+  }
+  if (first_result_) KR_CO_CHECK(*first_result_);
+  co_return co_await exchange(std::move(request), std::move(what));
+}
+
+net::Task<http::ClientResponse> Registry::exchange(http::ClientRequest request, std::string what) {
   if (const Login& login = client_->options().credentials.fixed; login.empty() && !login.password.empty())
     request.headers.set("Authorization", "Bearer " + login.password);
   auto response = co_await client_->send(std::move(request), repository_.str());
   if (!response) co_return std::unexpected(response.error().within(what));
   if (response->status / 100 == 2) co_return response;
   const auto body = co_await response->read_all(kManifestBytesMax);
-  co_return std::unexpected(error_of(response->status, body.value_or(""), what));
+  Error error = error_of(response->status, body.value_or(""), what);
+  if (response->status == 401) error.refused = Refused::kLogin;
+  co_return std::unexpected(std::move(error));
 }
 
 net::Task<std::string> Registry::call(http::ClientRequest request, std::string what) {
@@ -128,6 +148,16 @@ net::Task<std::string> Registry::get_manifest(std::string reference) {
   KR_CO_TRY(std::string body, co_await call(std::move(get), repository_.str() + ":" + reference));
   if (const std::string digest = Digest::of(body).str(); reference.starts_with("sha256:") && digest != reference)
     co_return fail(Code::kDigestMismatch, "manifest digest mismatch: got {}, expected {}", digest, reference);
+  co_return body;
+}
+
+net::Task<std::optional<std::string>> Registry::find_manifest(std::string tag) {
+  http::ClientRequest head = request(http::Method::kHead, "manifests/" + tag);
+  head.headers.set("Accept", backend::accepting_manifests().get("Accept").value());
+  const auto found = co_await call(std::move(head), repository_.str() + ":" + tag);
+  if (!found && found.error().code == Code::kNotFound) co_return std::nullopt;
+  KR_CO_CHECK(found);
+  KR_CO_TRY(std::string body, co_await get_manifest(std::move(tag)));
   co_return body;
 }
 

@@ -4,6 +4,7 @@
 
 #include "src/core/digest.h"
 #include "src/core/names.h"
+#include "src/net/event.h"
 #include "src/net/loop.h"
 #include "src/net/tls.h"
 #include "storage/backend/registry/registry_client.h"
@@ -55,9 +56,12 @@ class Registry {
 
   /// Verified, if the reference is a digest.
   net::Task<std::string> get_manifest(std::string reference);
+  /// Returns what a tag names before a push. It asks with HEAD first, which works while a backend is down.
+  net::Task<std::optional<std::string>> find_manifest(std::string tag);
   net::Task<> put_manifest(std::string reference, std::string media_type, std::string body);
 
  private:
+  static constexpr std::size_t kWaitingMax = 1024;
   using Tls = std::shared_ptr<const net::TlsClient>;
   using Login = backend::RegistryCredentials::Value;
 
@@ -72,12 +76,15 @@ class Registry {
   /// Further requests go this way. Returns the status of /v2/.
   Result<int> greet(const Tls& tls, const Login& login);
   void use(const Tls& tls, const Login& login);
+  net::Task<http::ClientResponse> exchange(http::ClientRequest request, std::string what);
 
   const Target target_;
   const Repository repository_;
   const Duration timeout_;  // until a response begins
   const Tls host_tls_;
   http::Headers headers_;
+  net::Semaphore first_turn_{1, kWaitingMax};
+  std::optional<Result<>> first_result_;  // whether the server took the login in the first request
   net::Loop loop_{"registry"};
   net::FilePool pool_{8, 64};
   http::Client http_{pool_, limits_for(target_)};

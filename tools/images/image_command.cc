@@ -13,6 +13,7 @@
 #include "src/net/program.h"
 #include "src/registry/hub/names.h"
 #include "src/registry/oci/mirror_request.h"
+#include "src/registry/oci/pushers.h"
 #include "storage/backend/layout.h"
 #include "tools/admin_session.h"
 #include "tools/asked.h"
@@ -266,7 +267,9 @@ Result<Digest> load_image(const ImageName& image, const std::string& runtime) {
 }
 
 Result<std::unique_ptr<client::Registry>> connect_to_push(const ImageName& image) {
-  return connect_registry(image.registry, image.repository, net::Servers::kNamed, kResponseTimeout);
+  auto connected = connect_registry(image.registry, image.repository, net::Servers::kNamed, kResponseTimeout);
+  if (connected) (*connected)->set_header("User-Agent", registry::kPushAgent);
+  return connected;
 }
 
 Result<Digest> push_files(const ImageName& image, const PushArguments& arguments) {
@@ -390,19 +393,29 @@ Result<client::StagedImage> stage(client::Registry& registry, const client::Layo
   return staged;
 }
 
-/// No tag changes until the registry has all images.
+Result<bool> moves_tag(client::Registry& registry, const Destination& to, const client::StagedImage& image) {
+  if (to.name.tag.empty()) return false;
+  KR_TRY(const auto present, registry.run(registry.find_manifest(to.name.tag)));
+  return present && *present != image.manifest.body;
+}
+
+/// No tag changes until the registry has all images. Tags that move go first, since only they may be protected.
 Result<> push_images(const client::Layout& layout, const std::vector<Destination>& destinations, Printer& out) {
   const bool are_many = destinations.size() > 1;
   std::unique_ptr<client::Registry> registry;
   std::vector<client::StagedImage> staged;
+  std::vector<std::size_t> order, others;
   for (const Destination& to : destinations) {
     KR_TRY(registry, to.connect());
     auto one = stage(*registry, layout, to);
     if (!one) return std::unexpected(are_many ? one.error().within("no tag was changed: " + to.shown) : one.error());
     if (are_many) KR_CHECK(client::hold_image(*registry, *one));
+    KR_TRY(const bool moves, are_many ? moves_tag(*registry, to, *one) : false);
+    (moves ? order : others).push_back(staged.size());
     staged.push_back(*std::move(one));
   }
-  for (std::size_t i = 0; i < destinations.size(); ++i) {
+  order.insert(order.end(), others.begin(), others.end());
+  for (const std::size_t i : order) {
     const Destination& to = destinations[i];
     if (are_many) {
       KR_TRY(registry, to.connect());

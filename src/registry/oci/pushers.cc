@@ -10,8 +10,8 @@ namespace kraken::registry {
 ReadPurpose purpose_of(const http::Operation& read) {
   using enum ReadPurpose;
   if (read.mirror == http::Operation::Mirror::kUpstream || read.headers.has(kPullHeader)) return kPull;
-  if (read.has_push_token || read.headers.has(kClusterHeader)) return kPush;
   const std::string_view tool = read.headers.first("User-Agent");
+  if (read.has_push_token || read.headers.has(kClusterHeader) || tool == kPushAgent) return kPush;
   // skopeo sync compares with a GET, under a token for pulling. Docker and Podman never skip a manifest.
   if (read.method != http::Method::kHead) return tool.starts_with("skopeo/") && read.could_push ? kEither : kPull;
   // containerd and BuildKit name the one type that they have.

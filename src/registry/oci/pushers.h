@@ -6,6 +6,9 @@
 
 namespace kraken::registry {
 
+/// The User-Agent of `kraken push`.
+inline constexpr const char* kPushAgent = "kraken-push";
+
 enum class ReadPurpose : std::uint8_t {
   kPull,
   kPush,    // It sees only what the cluster owns.

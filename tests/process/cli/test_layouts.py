@@ -1,15 +1,18 @@
 """`kraken push` and `pull` with saved images in other tools' forms: everything arrives, or no tag changes."""
 
+import base64
 import json
 import random
+import subprocess
 import tarfile
 from dataclasses import dataclass, field
 from pathlib import Path
 
 import pytest
 
+from tests.process.cli.test_cli_transport import run_in
 from tests.support.harness import OCI_MANIFEST, Cluster, digest_of, wait_for
-from tests.support.harness.access import basic, guarded
+from tests.support.harness.access import PASSWORD, basic, guarded
 
 INDEX = "application/vnd.oci.image.index.v1+json"
 TAG, NAME = "org.opencontainers.image.ref.name", "io.containerd.image.name"
@@ -200,3 +203,42 @@ def test_only_an_administrator_loads_images(kraken):
         for user, load, status in (("alice", header, 403), ("bob", header, 403), ("root", {}, 403), ("root", header, 202)):
             answer = node.registry("POST", f"/v2/ns--{host}-5000/app/blobs/uploads/", body=b"", headers=basic(user) | load)
             assert answer.status == status and (status == 202 or b"repository of an upstream" in answer.body), answer
+
+
+@pytest.mark.shared
+def test_signatures_of_the_destination_stay(cluster, team, tmp_path):
+    repository, sources, layers = f"team-a/{team}", [], []
+    for signer in ("vendor", "site"):
+        image = Image(random.Random(team)).build(1)
+        image.chance = random.Random(signer + team)
+        image.signatures = {"sig": image.manifest()}
+        sources.append(write(tmp_path / signer, files_of("containerd", [image])))
+        layers += json.loads(image.signatures["sig"])["layers"]
+    results = []
+    for source in (*sources, sources[0]):
+        assert cluster.run("push", source, f"{cluster.nodes[0].host}:15000/{repository}:v1").returncode == 0
+        results.append(served(cluster, repository, digest_of(image.top).replace(":", "-") + ".sig"))
+    merged = json.loads(results[1])
+    assert merged["layers"] == layers and results[2] == results[1]
+    configuration = cluster.nodes[0].registry("GET", f"/v2/{repository}/blobs/{merged['config']['digest']}")
+    assert json.loads(configuration.body)["rootfs"]["diff_ids"] == [layer["digest"] for layer in layers]
+
+
+def test_a_refused_login_or_overwrite_changes_nothing(kraken, tmp_path):
+    with guarded(kraken, nodes=1) as cluster:
+        (node,) = cluster.start().nodes
+        address, images = f"{node.host}:15000", [Image(random.Random(seed), f"app{seed % 2}").build(1) for seed in range(4)]
+        for number in range(8):
+            write(tmp_path / "files", {str(number): bytes([number])})
+
+        def push(password: str, *words: str) -> subprocess.CompletedProcess:
+            login = base64.b64encode(f"alice:{password}".encode()).decode()
+            write(tmp_path / ".docker", {"config.json": json.dumps({"auths": {address: {"auth": login}}}).encode()})
+            return run_in(tmp_path, kraken, "push", *words, KRAKEN_CA=f"{cluster.folder}/pki/ca.crt")
+
+        wrong = push("wrong", "files", f"{address}/public/files:v1")
+        assert wrong.returncode == 1 and "log in again" in wrong.stderr, wrong
+        assert push(PASSWORD, write(tmp_path / "old", files_of("containerd", images[3:])), f"{address}/public/app1:v1").returncode == 0
+        refused = push(PASSWORD, "--all", write(tmp_path / "new", files_of("containerd", images[:2])), f"{address}/public")
+        assert refused.returncode == 1 and "app1:v1" in refused.stderr, refused
+        assert node.registry("GET", "/v2/public/app0/manifests/v1", headers=basic("alice")).status == 404
