@@ -65,8 +65,8 @@ struct JobStream {
     } else if (!line.is_object()) {
       result = std::unexpected(client::not_a_node());
     } else if (line.contains("error")) {
-      result =
-          fail(line.value("cancelled", false) ? Code::kCancelled : Code::kUnavailable, "{}", line.value("error", ""));
+      const Code code = line.value("not_found", false) ? Code::kNotFound : Code::kUnavailable;
+      result = fail(line.value("cancelled", false) ? Code::kCancelled : code, "{}", line.value("error", ""));
     } else if (const auto skipped = line.value("skipped_lines", std::uint64_t{0})) {
       fmt::print(stderr, "kraken: warning: {} lines of output were lost; the totals are complete\n", skipped);
       lines += skipped;

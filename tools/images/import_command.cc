@@ -32,8 +32,8 @@ struct ImportLine {
 };
 
 struct ImportTotals {
-  std::uint64_t repositories = 0, tags = 0, signatures = 0, bytes = 0, different = 0;
-  void fields(this auto& s, auto each) { KR_REQUIRED(repositories, tags, signatures, bytes, different) }
+  std::uint64_t repositories = 0, tags = 0, signatures = 0, untagged = 0, bytes = 0, different = 0;
+  void fields(this auto& s, auto each) { KR_REQUIRED(repositories, tags, signatures, untagged, bytes, different) }
 };
 
 /// Returns "1 tag" or "2,410 tags".
@@ -43,8 +43,10 @@ std::string grouped_count(std::uint64_t count, std::string_view one, std::string
 
 std::string import_summary(const ImportArguments& arguments, const ImportTotals& totals) {
   const std::string amounts = fmt::format(
-      "{}, {} and {}", grouped_count(totals.repositories, "repository", "repositories"),
-      grouped_count(totals.tags, "tag", "tags"), grouped_count(totals.signatures, "signature", "signatures"));
+      "{}, {}{} and {}", grouped_count(totals.repositories, "repository", "repositories"),
+      grouped_count(totals.tags, "tag", "tags"),
+      totals.untagged == 0 ? "" : ", " + grouped_count(totals.untagged, "untagged image", "untagged images"),
+      grouped_count(totals.signatures, "signature", "signatures"));
   const std::string rest = grouped_count(totals.different, "name", "names");
   if (arguments.request.dry_run)
     return fmt::format("Would import {}.{}\n", amounts,

@@ -5,6 +5,8 @@
 #include "src/net/each.h"
 #include "src/node/catalog/backends/backend_importer.h"
 #include "src/node/metadata/lost.h"
+#include "src/node/metadata/pages.h"
+#include "src/node/metadata/tag_history.h"
 
 namespace kraken::catalog {
 namespace {
@@ -12,9 +14,9 @@ namespace {
 constexpr std::size_t kPartsAtOnce = 4;
 constexpr std::size_t kCountedMax = 1'000'000;  // Beyond that, a shared layer may be counted again.
 
-net::Task<bool> has_blobs(metadata::Client& client, std::vector<Digest> digests) {
+net::Task<bool> has_blobs(metadata::Client& client, Repository repository, std::vector<Digest> digests) {
   for (const Digest& digest : digests) {
-    KR_CO_TRY(const auto found, co_await client.blobs.get(digest));
+    KR_CO_TRY(const auto found, co_await client.blobs.get_in(repository, digest));
     if (!found.readable() || metadata::is_lost(*found.row)) co_return false;
   }
   co_return true;
@@ -88,21 +90,48 @@ net::Task<> keep_cached(Catalog& catalog, Repository repository, Digest manifest
 }
 
 net::Task<std::vector<Digest>> owned_manifests(Catalog& catalog, Repository repository, Digest root) {
-  KR_CO_TRY(auto parts, co_await metadata::known_parts_of(catalog.metadata(), std::move(repository), root));
+  KR_CO_TRY(auto parts, co_await metadata::known_parts_of(catalog.metadata(), repository, root));
   std::vector<Digest> manifests;
   for (const auto& part : parts.manifests) {
     if (part.row.provenance.is_cached()) co_return std::vector<Digest>();
     manifests.push_back(part.digest);
     parts.blobs.push_back(part.digest);
   }
-  KR_CO_TRY(const bool is_whole, co_await has_blobs(catalog.metadata(), std::move(parts.blobs)));
+  KR_CO_TRY(const bool is_whole, co_await has_blobs(catalog.metadata(), repository, std::move(parts.blobs)));
   if (!is_whole) manifests.clear();
   co_return manifests;
 }
 
+net::Task<std::vector<state::ManifestUse>> cached_images(metadata::Client& client, Repository repository) {
+  std::vector<state::ManifestUse> all;
+  const state::ListManifests first{.after = state::NamedManifest{repository, Digest()}};
+  metadata::Pages pages(client, client.shards().of(repository), first, Read::kLinearizable);
+  while (pages.has_next() && pages.query().after->repository == repository) {
+    KR_CO_TRY(auto page, co_await pages.next());
+    for (state::ManifestUse& use : page.manifests)
+      if (use.name.repository == repository) all.push_back(std::move(use));
+  }
+  co_return all;
+}
+
+net::Task<bool> is_owned(metadata::Client& client, Repository repository, Digest manifest) {
+  KR_CO_TRY(const auto found, co_await client.manifests.get(std::move(repository), manifest));
+  co_return found.row && !found.row->provenance.is_cached();
+}
+
+net::Task<std::optional<Digest>> last_owned(metadata::Client& client, QualifiedTag name) {
+  KR_CO_TRY(const auto history, co_await metadata::recorded_history(client, name));
+  for (const metadata::TagEvent& event : history.events) {
+    if (!event.digest || event.change.action != TagAction::kImport) break;
+    KR_CO_TRY(const bool is_own, co_await is_owned(client, name.repository, *event.digest));
+    if (is_own) co_return event.digest;
+  }
+  co_return std::nullopt;
+}
+
 net::Task<bool> is_stranded(const Catalog& catalog, Repository repository, Digest root) {
   metadata::Client& client = catalog.metadata();
-  KR_CO_TRY(const auto parts, co_await metadata::known_parts_of(client, std::move(repository), root));
+  KR_CO_TRY(const auto parts, co_await metadata::known_parts_of(client, repository, root));
   if (parts.manifests.empty()) co_return false;
   const ManifestRow& top = parts.manifests.front().row;
   if (!top.provenance.is_cached() || top.references.empty()) co_return false;
@@ -113,7 +142,7 @@ net::Task<bool> is_stranded(const Catalog& catalog, Repository repository, Diges
     if (!Manifest::is_index_type(part.row.media_type))
       platforms.emplace_back(part.row.references).push_back(part.digest);
   for (std::vector<Digest>& blobs : platforms) {
-    KR_CO_TRY(const bool is_whole, co_await has_blobs(client, std::move(blobs)));
+    KR_CO_TRY(const bool is_whole, co_await has_blobs(client, repository, std::move(blobs)));
     if (is_whole) co_return false;
   }
   co_return true;

@@ -40,6 +40,15 @@ net::Task<> keep_cached(Catalog& catalog, Repository repository, Digest manifest
 /// the result is empty.
 net::Task<std::vector<Digest>> owned_manifests(Catalog& catalog, Repository repository, Digest root);
 
+/// Returns the cached manifests that no index lists.
+net::Task<std::vector<metadata::state::ManifestUse>> cached_images(metadata::Client& client, Repository repository);
+
+/// Whether the repository has the manifest as its own. Under a cached tag, that follows from a skipped copy.
+net::Task<bool> is_owned(metadata::Client& client, Repository repository, Digest manifest);
+
+/// Returns the newest own image that a cached tag has named, if the tag has only followed its upstream since then.
+net::Task<std::optional<Digest>> last_owned(metadata::Client& client, QualifiedTag name);
+
 /// Whether the image is cached, and none of its platforms is whole. Reads then treat it as absent.
 /// REQUIRES: the repository no longer has an upstream.
 net::Task<bool> is_stranded(const Catalog& catalog, Repository repository, Digest root);

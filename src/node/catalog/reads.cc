@@ -39,9 +39,14 @@ net::Task<bool> seems_stranded(const Catalog& catalog, Repository repository, Di
   co_return stranded.value_or(false);
 }
 
-net::Task<> hide_if_stranded(const Catalog& catalog, Repository repository, TagRow& row) {
+/// The tag of a stranded image goes back to the image that a copy tool found there, or becomes a tombstone.
+net::Task<> rescue_or_hide(const Catalog& catalog, QualifiedTag name, TagRow& row) {
   if (!row.provenance.is_cached()) co_return Result<>();
-  KR_CO_TRY(row.tombstone, co_await seems_stranded(catalog, std::move(repository), row.digest));
+  KR_CO_TRY(const bool is_absent, co_await seems_stranded(catalog, name.repository, row.digest));
+  if (!is_absent) co_return Result<>();
+  KR_CO_TRY(const auto earlier, co_await last_owned(catalog.metadata(), std::move(name)));
+  row.digest = earlier.value_or(row.digest);
+  row.tombstone = !earlier;
   co_return Result<>();
 }
 
@@ -55,7 +60,7 @@ net::Task<metadata::TagsPage> without_stranded(const Catalog& catalog, Repositor
     const auto fresh = std::span(page.tags).subspan(checked);
     if (std::ranges::none_of(fresh, is_cached) || catalog.has_upstream(repository)) break;
     const std::string last = fresh.back().tag.str();
-    const auto check = [&](std::size_t i) { return hide_if_stranded(catalog, repository, fresh[i].row); };
+    const auto check = [&](std::size_t i) { return rescue_or_hide(catalog, {repository, fresh[i].tag}, fresh[i].row); };
     KR_CO_CHECK(co_await net::for_each_index(fresh.size(), kChecksAtOnce, check));
     std::erase_if(page.tags, [](const state::NamedTag& one) { return one.row.tombstone; });
     checked = page.tags.size();
@@ -118,8 +123,8 @@ net::Task<TagFound> Catalog::resolve(Available& available, const QualifiedTag& n
   found.stale = available.stale();
   if (found.stale) co_return found;  // an import needs a quorum
   if (found.row && found.row->provenance.is_cached() && !has_upstream(name.repository)) {
-    KR_CO_TRY(const bool is_absent, co_await seems_stranded(*this, name.repository, found.row->digest));
-    if (is_absent) co_return TagFound();
+    KR_CO_CHECK(co_await rescue_or_hide(*this, name, *found.row));
+    if (found.row->tombstone) co_return TagFound();
   }
   if (!importer_) co_return found;
   KR_CO_TRY(found, co_await follow_backend(*this, name.repository, name.tag, std::move(found)));

@@ -6,6 +6,7 @@
 #include "src/base/log.h"
 #include "src/node/blobs/upkeep/evictable.h"
 #include "src/node/catalog/lookup.h"
+#include "src/node/catalog/ownership.h"
 #include "src/node/catalog/protected_tags.h"
 #include "src/node/metadata/client_ask.h"
 #include "src/node/metadata/image.h"
@@ -144,18 +145,6 @@ net::Task<> CacheExpiry::expire(jobs::Run& run, metadata::ShardId shard) const {
   co_return Result<>();
 }
 
-net::Task<std::vector<CacheExpiry::Use>> CacheExpiry::list_cached(Repository repository) const {
-  std::vector<Use> all;
-  const state::ListManifests first{.after = state::NamedManifest{repository, Digest()}};
-  metadata::Pages pages(metadata_, metadata_.shards().of(repository), first, Read::kLinearizable);
-  while (pages.has_next() && pages.query().after->repository == repository) {
-    KR_CO_TRY(auto page, co_await pages.next());
-    for (Use& use : page.manifests)
-      if (use.name.repository == repository) all.push_back(std::move(use));
-  }
-  co_return all;
-}
-
 net::Task<> CacheExpiry::clear_tombstones(ImageName name) const {
   const bool is_upstreams = !catalog_.check_writable(name.repository);
   const auto hides_upstream = [&](const state::Provenance& deleted) { return is_upstreams || deleted.is_cached(); };
@@ -207,7 +196,7 @@ net::Task<std::uint64_t> CacheExpiry::drop(std::string name) const {
   std::string kept;
   for (std::size_t before = SIZE_MAX; std::exchange(before, gone.size()) != gone.size();) {
     kept.clear();
-    KR_CO_TRY(const auto cached, co_await list_cached(repository));
+    KR_CO_TRY(const auto cached, co_await catalog::cached_images(metadata_, repository));
     for (const Use& use : cached) {
       const Digest& digest = use.name.manifest;
       const bool is_orphan =

@@ -57,7 +57,6 @@ class CacheExpiry {
   net::Task<std::optional<Due>> due(Use use, std::optional<Duration> period) const;
   /// False: it stays after all.
   net::Task<bool> forget(Use use, Due due) const;
-  net::Task<std::vector<Use>> list_cached(Repository repository) const;
   net::Task<> clear_tombstones(ImageName name) const;
   /// Whether the tag was pushed under an upstream's name. It leaves no tombstone, which would hide the upstream's.
   net::Task<bool> drop_misplaced(QualifiedTag name) const;

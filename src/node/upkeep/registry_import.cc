@@ -40,6 +40,9 @@ struct ImportPair {
   Repository from, to;
   std::vector<std::string> tags = {};  // The upstream's, in byte order.
   std::set<std::string> visited = {};  // These are the tags and digests of the current pass.
+  std::set<Digest> tagged = {};        // These are the values of its tags.
+  std::set<Digest> untagged = {};      // These are known from the cache alone.
+  std::set<Digest> gone = {};          // Of those, neither the cache nor the registry has all parts.
   bool has_changed = false;
 };
 
@@ -52,8 +55,8 @@ Result<ImportSource> parse_source(const backend::Backends& backends, const std::
   if (const auto repository = Repository::parse(sample)) source.place = backends.for_tags(*repository);
   if (source.place != nullptr && !source.place->is_written) return source;
   return fail(Code::kInvalidArgument,
-              "{} is no repository, pattern or image of a mirrored registry; write HOST/NAME, and add the host to "
-              "registry.mirrors",
+              "{} is no repository, pattern or image of a mirrored registry; write HOST/NAME or HOST/PREFIX/** without "
+              "a scheme, and check that an entry of registry.mirrors has that host and covers the name",
               text);
 }
 
@@ -86,17 +89,22 @@ class RegistryImport {
     std::vector<ImportSource> sources;
     std::string to;
     TagPattern tags;
+    bool has_all_tags;
   };
   RegistryImport(catalog::Catalog& catalog, const Plan& plan, jobs::Run& run)
       : catalog_(catalog), plan_(plan), run_(run) {}
 
   net::Task<> execute() {
-    for (const char* name : {"repositories", "tags", "signatures", "bytes", "different"}) counts_[name] = 0;
+    for (const char* name : {"repositories", "tags", "signatures", "untagged", "bytes", "different"}) counts_[name] = 0;
     for (const ImportSource& source : plan_.sources)
       KR_CO_CHECK(co_await with_retries([&] { return add_pairs(source); }));
     if (!run_.record.dry_run) KR_CO_CHECK(co_await walk("tags copied"));
     is_copying_ = false;
-    co_return co_await walk("tags compared");
+    KR_CO_CHECK(co_await walk("tags compared"));
+    if (run_.record.total == 0 && counts_["different"] == 0)
+      co_return fail(Code::kNotFound,
+                     "no tag matches; --tags takes a regular expression for the whole tag, such as v.*");
+    co_return Result<>();
   }
 
  private:
@@ -105,6 +113,7 @@ class RegistryImport {
     const std::string there = source.place->layout.upstream_name(source.name);
     KR_CO_TRY(const auto pattern, RepositoryPattern::parse(there));
     auto names = co_await whole_list(*source.place, "_catalog");
+    if (!names && is_transient(names.error())) co_return std::unexpected(names.error());
     if (!names)
       co_return fail(names.error().code, "{}; if the registry shows this account no catalog, name each repository",
                      names.error().detail);
@@ -149,10 +158,31 @@ class RegistryImport {
     run_.record.total += images.size();
     const auto visit_one = [&](std::size_t i) { return visit_with_attachments(pair, images[i]); };
     KR_CO_CHECK(co_await net::for_each_index(images.size(), kImagesAtOnce, visit_one));
+    if (plan_.has_all_tags && !pair.source->only)
+      KR_CO_CHECK(co_await attempt(pair.to.str(), [&] { return visit_untagged(pair); }));
     pair.tags = std::vector<std::string>();
     pair.visited.clear();
+    pair.tagged.clear();
     if (!is_copying_) co_return Result<>();
     co_return co_await run_.emit({{"repository", pair.to.str()}, {"done", images.size()}});
+  }
+
+  /// A registry lists no image without a tag, but the cache knows those that hosts have pulled.
+  net::Task<> visit_untagged(ImportPair& pair) {
+    KR_CO_TRY(const auto cached, co_await catalog::cached_images(catalog_.metadata(), pair.from));
+    std::vector<ImageName> images;
+    for (const auto& [name, row, idle, tags] : cached) {
+      const ImageName image{pair.to, std::nullopt, name.manifest};
+      const auto is_signature = [](const TagName& tag) { return metadata::names_subject(tag.str()); };
+      if (row.opaque() || row.subject || std::ranges::any_of(tags, is_signature) ||
+          pair.tagged.contains(image.digest) || pair.gone.contains(image.digest))
+        continue;
+      pair.untagged.insert(image.digest);
+      images.push_back(image);
+    }
+    run_.record.total += images.size();
+    const auto visit_one = [&](std::size_t i) { return visit_with_attachments(pair, images[i]); };
+    co_return co_await net::for_each_index(images.size(), kImagesAtOnce, visit_one);
   }
 
   static net::Task<> list_tags(ImportPair& pair) {
@@ -203,6 +233,7 @@ class RegistryImport {
       KR_CO_TRY(const auto link, co_await place.read_link(place.layout.tag(pair.from, *image.tag)));
       if (!link.is_confirmed) co_return fail(Code::kUnavailable, "{} has only a stale value", place.title());
       image.digest = link.digest;
+      pair.tagged.insert(image.digest);
       KR_CO_TRY(row, co_await replaceable_tag(pair, image));
     }
     KR_CO_TRY(auto manifests, co_await catalog::owned_manifests(catalog_, pair.to, image.digest));
@@ -233,8 +264,12 @@ class RegistryImport {
   }
 
   net::Task<> resolve_difference(ImportPair& pair, ImageName image, std::optional<metadata::TagRow> row) {
+    const bool is_untagged = !image.tag && pair.untagged.contains(image.digest);
     if (is_copying_) {
-      KR_CO_CHECK(co_await copy(pair, image, std::move(row)));
+      const auto copied = co_await copy(pair, image, std::move(row));
+      // No host can pull it today either.
+      if (!copied && is_untagged && copied.error().code == Code::kNotFound) pair.gone.insert(image.digest);
+      KR_CO_CHECK(copied);
     } else if (run_.record.dry_run) {
       KR_CO_CHECK(co_await run_.emit({{"image", image.str()}, {"why", "would be imported"}}));
     } else {
@@ -244,7 +279,7 @@ class RegistryImport {
     }
     const bool is_attachment = image.tag ? metadata::names_subject(image.tag->str())
                                          : !pair.source->only || pair.source->only->digest != image.digest;
-    ++counts_[is_attachment ? "signatures" : "tags"];
+    ++counts_[is_untagged ? "untagged" : is_attachment ? "signatures" : "tags"];
     if (!std::exchange(pair.has_changed, true)) ++counts_["repositories"];
     counts_["bytes"] = copier_.bytes();
     co_return Result<>();
@@ -299,14 +334,17 @@ class RegistryImport {
 
 net::Task<> run_import(catalog::Catalog& catalog, RegistryImport::Plan plan, jobs::Run& run) {
   RegistryImport job(catalog, plan, run);
-  co_return co_await job.execute();
+  const auto done = co_await job.execute();
+  if (!done && done.error().code == Code::kNotFound)
+    run.set_result({{"error", done.error().detail}, {"not_found", true}});
+  co_return done;
 }
 
 }  // namespace
 
 Result<jobs::Job> import_job(catalog::Catalog& catalog, const backend::Backends& backends, const ImportOrder& order) {
   KR_TRY(TagPattern tags, TagPattern::make(order.tags.empty() ? ".*" : order.tags));
-  RegistryImport::Plan plan{{}, std::string(trim_end(order.to, "/")), std::move(tags)};
+  RegistryImport::Plan plan{{}, std::string(trim_end(order.to, "/")), std::move(tags), order.tags.empty()};
   if (!plan.to.empty()) KR_CHECK(Repository::parse(plan.to));
   for (const std::string& text : order.sources) {
     KR_TRY(ImportSource source, parse_source(backends, text));

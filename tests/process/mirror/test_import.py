@@ -56,10 +56,16 @@ def test_an_import_owns_everything_and_a_second_one_copies_the_difference(kraken
         assert here.put(moved, "latest") == there.push(make_image("third"), "latest") == 201
         assert "own/app:latest: it was pushed here" in site.run(*everything).stdout
         assert f"All match {link.address}." in site.command("import", f"{link.address}/team-b/app:v1")
+        unmatched = site.run(*everything, "--tags", "v*")
+        assert unmatched.returncode == 5 and "no tag matches" in unmatched.stdout, unmatched.stdout
+        by_digest, mirror = make_image("by digest"), site.client(f"ns--{link.address.replace(':', '-')}/team-b/app")
+        assert Client(old.nodes[0], "team-b/app").push(by_digest, None) == 201 and mirror.resolve(by_digest.name) == by_digest.name
+        assert "0 tags, 1 untagged image and 0 signatures" in site.command("import", f"{link.address}/team-b/app")
         assert "registry.mirrors" in site.run("import", "unknown.example/team-a/**").stdout
 
         link.cut()
         assert all(map(here.can_pull, (index, cosign, sbom, moved))) and site.client("own/lib").can_pull(lib)
+        assert site.client("team-b/app").can_pull(by_digest)
         assert (here.resolve(index.cosign_tag), here.referrers(amd)) == (cosign.name, [sbom.name])
 
 
@@ -116,6 +122,10 @@ def test_a_skipped_copy_loses_nothing_and_a_half_cached_image_is_absent(kraken: 
         assert here.request("HEAD", "manifests/glanced", headers={"User-Agent": "crane/v0.20.2"}).status == 404
         for tag in ("synced", "checked", "glanced"):
             wait_for(lambda tag=tag: here.resolve(f"{tag}?stale=true") != 404, 30, "the tag is cached")
+        moved = make_image("moved")
+        assert there.push(moved, "checked") == 201 and there.request("DELETE", "manifests/synced").status == 202
+        wait_for(lambda: here.resolve("checked") == moved.name, 30, "the tag follows the upstream")
+        assert here.resolve("synced") == synced
 
         node.stop()
         cluster.node_yaml = ""
@@ -123,5 +133,5 @@ def test_a_skipped_copy_loses_nothing_and_a_half_cached_image_is_absent(kraken: 
         cluster.start()
         assert (here.tags(), here.resolve("glanced"), here.resolve("synced")) == (["checked", "copied", "synced"], 404, synced)
         assert here.resolve("copied") == copied and here.request("GET", f"blobs/{digest_of(b'copied layer')}").body == b"copied layer"
-        assert here.can_pull(checked)
+        assert here.resolve("checked") == checked.name and here.can_pull(checked)
         subprocess.run([*skopeo, "copy", "--preserve-digests", "--src-tls-verify=false", f"docker://{places[1]}/app:synced", f"dir:{tmp_path}"], check=True)

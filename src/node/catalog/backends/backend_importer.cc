@@ -11,6 +11,7 @@
 #include "src/node/blobs/upkeep/evictable.h"
 #include "src/node/catalog/backends/backend_versions.h"
 #include "src/node/catalog/manifest_push.h"
+#include "src/node/catalog/ownership.h"
 #include "src/node/metadata/aliases.h"
 #include "src/node/metadata/image.h"
 #include "src/node/metadata/settings.h"
@@ -274,6 +275,8 @@ net::Task<TagFound> BackendImporter::take_answer(const backend::Place& place, Qu
     KR_CO_TRY(const bool stays, co_await outlives_upstream(place, name));
     // An adopted tag came from a writable backend that has since been removed. The upstream never had it.
     if (stays || !known.row->provenance.is_cached()) co_return known;
+    KR_CO_TRY(const bool was_copied, co_await is_owned(metadata_, name.repository, known.row->digest));
+    if (was_copied) co_return known;
     co_return co_await move_cached(place, name, known, std::nullopt, intent);
   }
   // A value that was noted without a row gets one, so that its content stays even if the tag then goes.
