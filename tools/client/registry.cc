@@ -111,6 +111,9 @@ net::Task<http::ClientResponse> Registry::exchange(http::ClientRequest request, 
   if (const Login& login = client_->options().credentials.fixed; login.empty() && !login.password.empty())
     request.headers.set("Authorization", "Bearer " + login.password);
   auto response = co_await client_->send(std::move(request), repository_.str());
+  // The token server has refused.
+  if (!response && response.error().code == Code::kDenied && response.error().is_refusal())
+    response.error().refused = Refused::kLogin;
   if (!response) co_return std::unexpected(response.error().within(what));
   if (response->status / 100 == 2) co_return response;
   const auto body = co_await response->read_all(kManifestBytesMax);
