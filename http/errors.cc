@@ -9,14 +9,16 @@ namespace kraken::http {
 Error for_client(const Error& error) { return error.refused == Refused::kLogin ? error.as(Code::kUnavailable) : error; }
 
 void add_refusal(Headers& headers, const Error& error) {
-  if (error.blame != Blame::kNode) headers.set(kBlameHeader, error.blame == Blame::kAccess ? "access" : "backend");
+  if (error.blame != Blame::kNode)
+    headers.set(kBlameHeader, error.blame == Blame::kAccess ? "access" : error.is_withheld() ? "policy" : "backend");
   if (!error.is_refusal()) return;
   headers.set(kRefusedHeader, "1");
   if (error.retry_after_s > 0) headers.set("Retry-After", std::to_string(error.retry_after_s));
 }
 
 Error with_refusal(Error error, const Headers& headers) {
-  if (headers.has(kBlameHeader)) error.blame = headers.first(kBlameHeader) == "access" ? Blame::kAccess : Blame::kBackend;
+  if (const std::string_view blame = headers.first(kBlameHeader); !blame.empty())
+    error.blame = blame == "access" ? Blame::kAccess : blame == "policy" ? Blame::kPolicy : Blame::kBackend;
   if (!headers.has(kRefusedHeader)) return error;
   error.refused = Refused::kPaused;
   error.retry_after_s = leading_number(headers.first("Retry-After"));

@@ -65,6 +65,7 @@ enum class Blame : std::uint8_t {
   kNode,     // of the process that gave the error
   kAccess,   // that node could not reach a backend or log in to it, which may be the fault of either
   kBackend,  // every node would get the same
+  kPolicy,   // the same, because an upstream has decided to withhold this object
 };
 
 struct [[nodiscard]] Error {
@@ -77,7 +78,7 @@ struct [[nodiscard]] Error {
   bool retryable() const noexcept { return info(code).retryable; }
   bool is_refusal() const noexcept { return refused != Refused::kNothing; }
   /// An upstream has refused this object to the whole cluster. That is an answer, whereas other denials are outages.
-  bool is_withheld() const noexcept { return code == Code::kDenied && is_refusal() && blame == Blame::kBackend; }
+  bool is_withheld() const noexcept { return code == Code::kDenied && blame == Blame::kPolicy; }
   /// The same error under another code.
   Error as(Code other) const { return {other, detail, refused, retry_after_s, blame}; }
   /// "not_found: tag library/app:v1"

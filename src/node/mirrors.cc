@@ -51,19 +51,19 @@ Mirrors::Mirrors(backend::Backends& backends, const config::NodeConfig& config,
 }
 
 void Mirrors::reload(const config::NodeConfig::Registry& settings) {
-  std::unique_lock lock(mutex_);
-  settings_ = settings;
-  const std::set<std::string> own = own_names();
-  lock.unlock();
+  const std::set<std::string> own = own_names(settings);
   config::NodeConfig::Registry others = settings;
   std::erase_if(others.mirrors,
                 [&own](const config::Mirror& mirror) { return own.contains(config::canonical_host(mirror.host)); });
+  // An agent that hears of a registry asks for its images at once.
   backends_.set_mirrors(others);
+  const std::scoped_lock lock(mutex_);
+  settings_ = settings;
 }
 
-std::set<std::string> Mirrors::own_names() const {
+std::set<std::string> Mirrors::own_names(const config::NodeConfig::Registry& settings) const {
   std::set<std::string> names;
-  for (const std::string& name : settings_.names) names.insert(config::canonical_host(name));
+  for (const std::string& name : settings.names) names.insert(config::canonical_host(name));
   for (const std::string& host : own_hosts_()) {
     if (host == "localhost" || host == config::kNodesName || host.contains('*')) continue;
     for (const std::uint16_t port : {ports_.port, ports_.balanced_port})
@@ -82,7 +82,7 @@ net::Task<std::optional<Repository>> Mirrors::find(std::string host, Repository 
   KR_CO_TRY(auto local, backends_.mirror_of(host, repository));
   if (local) co_return local;
   const std::scoped_lock lock(mutex_);
-  if (rejects_unknown() && !own_names().contains(config::canonical_host(host)))
+  if (rejects_unknown() && !own_names(settings_).contains(config::canonical_host(host)))
     co_return fail(Code::kNotFound,
                    "`ns` names neither this cluster (registry.names) nor one of its upstream registries");
   co_return std::nullopt;
@@ -105,7 +105,7 @@ std::string Mirrors::stored_name(const std::string& name) const {
       return local->str().substr(0, local->str().size() - sample.size()) + rest;
   }
   const std::scoped_lock lock(mutex_);
-  if (own_names().contains(host)) return name.substr(slash + 1);
+  if (own_names(settings_).contains(host)) return name.substr(slash + 1);
   return name;
 }
 
@@ -113,7 +113,7 @@ api::MirroredRegistries Mirrors::describe() const {
   const std::scoped_lock lock(mutex_);
   std::set<std::string> listed(settings_.names.begin(), settings_.names.end());
   for (const config::Mirror& mirror : settings_.mirrors) listed.insert(mirror.name());
-  return {.names = own_names(),
+  return {.names = own_names(settings_),
           .registries = std::move(listed),
           .upstreams = backends_.upstream_hosts(),
           .rejects_unknown = rejects_unknown()};

@@ -29,9 +29,8 @@ class Mirrors final : public registry::Mirrors {
   api::MirroredRegistries describe() const;
 
  private:
-  /// Both require mutex_.
-  std::set<std::string> own_names() const;
-  bool rejects_unknown() const;
+  std::set<std::string> own_names(const config::NodeConfig::Registry& settings) const;
+  bool rejects_unknown() const;  // It requires mutex_.
 
   backend::Backends& backends_;
   const config::NodeConfig::Proxy ports_;

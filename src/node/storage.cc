@@ -147,8 +147,7 @@ net::Task<Digest> Storage::ask_other_nodes(QualifiedTag name) {
     const auto reply = co_await metadata_.nodes.call(member.label, std::move(request));
     if (reply && TagTraits::parse(reply->traits).is_mirrored) co_return reply->body.digest;
     // A node that lacks the upstream also responds with 404, but blames nobody.
-    if (!reply && (reply.error().blame != Blame::kNode || reply.error().is_withheld() ||
-                   reply.error().code == Code::kCancelled))
+    if (!reply && (reply.error().blame != Blame::kNode || reply.error().code == Code::kCancelled))
       co_return std::unexpected(reply.error());
   }
   co_return fail(Code::kUnavailable, "no other node can look up {}", name.str());

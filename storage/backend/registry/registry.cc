@@ -60,7 +60,7 @@ bool may_refuse_object(int status, std::string_view key) {
   return status / 100 == 4 && std::ranges::count(kOtherMeanings, status) == 0;
 }
 
-Error withheld(std::string reason) { return {Code::kDenied, std::move(reason), Refused::kObject, 0, Blame::kBackend}; }
+Error withheld(std::string reason) { return {Code::kDenied, std::move(reason), Refused::kObject, 0, Blame::kPolicy}; }
 
 struct ErrorEntry {
   std::string code{}, message{};
@@ -282,9 +282,9 @@ void Registry::expect_manifest(const std::string& key) {
 net::Task<std::string> Registry::manifest_in(http::ClientResponse& response) {
   KR_CO_TRY(std::string body, co_await response.read_all(kManifestBytesMax));
   if (!is_schema_1(response.headers.first("Content-Type"), body)) co_return body;
-  co_return std::unexpected(
-      withheld(client_.options().address.host + " has this image only with a manifest of Docker's schema 1, which is "
-                                                "obsolete; push it there with a current tool"));
+  co_return std::unexpected(withheld(client_.options().address.host +
+                                     " has this image only with a manifest of Docker's schema 1, which is "
+                                     "obsolete; push it there with a current tool"));
 }
 
 net::Task<std::string> Registry::get_manifest(std::string key) {

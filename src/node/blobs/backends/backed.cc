@@ -140,7 +140,7 @@ net::Task<void> BackendCache::fetch_manifest(Repository repository, Digest diges
   if (!stored || stored->readable()) co_return Result<>();
   registry->expect_manifest(place->layout.blob(repository.str(), digest));
   const auto got = co_await refresh_here(repository.str(), digest, options_.fetch_wait);
-  if (got || got.error().code == Code::kNotFound || got.error().blame == Blame::kBackend) co_return got;
+  if (got || got.error().code == Code::kNotFound || got.error().blame >= Blame::kBackend) co_return got;
   co_return Result<>();
 }
 

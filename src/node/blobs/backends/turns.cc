@@ -47,7 +47,7 @@ void Turns::failed(Error error) {
     error = {Code::kUnavailable, fmt::format("backend {} is missing from its configuration", backend_)};
   if (error.blame == Blame::kAccess) without_access_.push_back(label);
   // What most nodes cannot use is down, or refuses the whole cluster.
-  if (2 * without_access_.size() > labels_.size()) error.blame = Blame::kBackend;
+  if (2 * without_access_.size() > labels_.size() && !error.is_withheld()) error.blame = Blame::kBackend;
 
   has_ended_ = is_final(error);
   if (!has_ended_ && failure_.code == Code::kDiskFull) return;

@@ -65,7 +65,7 @@ TEST_F(Reach, EveryThingThatIsMissingIsNamedAndNothingIsThere) {
   const Digest inner = push_blob(index({half, none}));
   const auto pushed = push(index({whole, inner, none})).value();
   EXPECT_EQ(pushed.what, catalog::Written::What::kReferencesMissing);
-  EXPECT_EQ(pushed.missing, (std::vector<DigestName>{none, Digest::of("layer half")}));
+  EXPECT_EQ(pushed.missing, (std::vector<DigestName>{Digest::of("layer half"), none}));
   EXPECT_FALSE(has_tag());
   EXPECT_FALSE(has(whole));
   EXPECT_FALSE(has(inner));
