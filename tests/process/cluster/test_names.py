@@ -53,7 +53,10 @@ def test_names_that_dns_never_answers_cost_neither_quorum_nor_time(kraken: str, 
         second.start()
 
         def writes(node: Node) -> bool:
-            return bool(node.put_tag(f"r/x:{node.name}", digest).status == 200)
+            try:
+                return bool(node.put_tag(f"r/x:{node.name}", digest).status == 200)
+            except ConnectionRefusedError:  # a node votes before it serves clients
+                return False
 
         wait_for(lambda: writes(first) and writes(second), 60, "two of three nodes are a quorum")
         assert "net.dns_silent name=node1.test" in first.log_text(), "it was asked, and did not answer"

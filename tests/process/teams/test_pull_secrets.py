@@ -74,7 +74,9 @@ def test_privacy_outlasts_restarts_outages_and_the_configuration(site):
     red, local = upstream.login("red"), "ns--" + upstream.address.replace(":", "-")
     for team, login in (("red", red), ("public", None)):
         upstream.image(team, [team.encode()])
-        assert site.ask(agent, "GET", f"/v2/{team}/app/manifests/{team}?ns={upstream.address}", login).status == 200
+        manifest = site.ask(agent, "GET", f"/v2/{team}/app/manifests/{team}?ns={upstream.address}", login).json()
+        for part in (manifest["config"], *manifest["layers"]):
+            assert site.ask(agent, "GET", f"/v2/{team}/app/blobs/{part['digest']}?ns={upstream.address}", login).status == 200
 
     def readable():
         answers = {(team, one.role): site.ask(one, "GET", f"/v2/{local}/{team}/app/manifests/{team}", basic("replicator")) for team in ("red", "public") for one in (site.node, agent)}
