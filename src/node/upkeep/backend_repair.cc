@@ -26,6 +26,8 @@ net::Task<> BackendRepair::start(jobs::Runner& runner, std::string by, bool dry_
   co_return Result<>();
 }
 
+bool BackendRepair::has_backends() const { return backends_.is_used(); }
+
 net::Task<std::string> BackendRepair::status() const {
   jobs::Record record = last_ ? last_->record : jobs::Record();
   nlohmann::json out{{"job", record.id}, {"running", last_ && record.is_active()}, {"error", record.error}};

@@ -25,6 +25,7 @@ class BackendRepair {
   BackendRepair(catalog::Catalog& catalog, const backend::Backends& backends)
       : catalog_(catalog), backends_(backends) {}
 
+  bool has_backends() const;
   /// kConflict: one runs. `dry_run`: nothing is changed.
   net::Task<> start(jobs::Runner& runner, std::string by, bool dry_run);
   /// Of the last run, as GET /repair/backends returns it.

@@ -66,6 +66,7 @@ net::Task<WriteBack::Again> WriteBack::alone(Run run, Due due) {
 }
 
 bool WriteBack::may_run() const {
+  if (!backends_.is_used()) return false;  // The tasks wait for a node that has their backend.
   const std::scoped_lock lock(mutex_);
   if (failures_.empty()) return true;
   return std::ranges::any_of(backends_.places(), [&](const auto& place) {

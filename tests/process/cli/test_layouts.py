@@ -48,7 +48,7 @@ class Image:
         self.files += [config, layer, body]
         return body
 
-    def build(self, platforms: int) -> "Image":
+    def build(self, platforms: int) -> Image:
         self.platforms = [self.manifest() for _ in range(platforms)]
         self.top = self.platforms[0]
         if platforms > 1:
@@ -57,7 +57,7 @@ class Image:
             self.files.append(self.top)
         return self
 
-    def sign(self) -> "Image":
+    def sign(self) -> Image:
         self.signatures = {suffix: self.manifest() for suffix in ("sig", "att") if self.chance.random() < 0.7}
         for _ in range(self.chance.randrange(3)):
             subject = self.chance.choice([self.top, *self.platforms, *self.referrers])

@@ -100,13 +100,13 @@ net::Task<PendingTasks> list(const TaskDeps& deps, api::Upkeep::Tasks request) {
 }
 
 net::Task<void> show_repair(const TaskDeps& deps, http::Exchange& exchange) {
-  if (deps.repair == nullptr) co_return fail(Code::kNotFound, "no backend is configured\n");
+  if (!deps.repair->has_backends()) co_return fail(Code::kNotFound, "no backend is configured\n");
   KR_CO_TRY(const std::string status, co_await net::on(deps.runner->executor(), deps.repair->status()));
   co_return co_await api::reply_json(exchange, status);
 }
 
 net::Task<void> start_repair(const TaskDeps& deps, http::Exchange& exchange, api::Repair::Backends request) {
-  if (deps.repair == nullptr) co_return fail(Code::kNotFound, "no backend is configured\n");
+  if (!deps.repair->has_backends()) co_return fail(Code::kNotFound, "no backend is configured\n");
   const std::string flag = request.dry_run.value_or("0");
   bool dry_run = flag == "1";
   if (flag != "0" && flag != "1") KR_CO_CHECK(api::read_parameter("dry_run", flag, dry_run));

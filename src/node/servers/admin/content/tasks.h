@@ -19,7 +19,7 @@ struct TaskDeps {
   metadata::Client* metadata = nullptr;
   /// The backend that a task of write-back is for; empty: none. Empty function: there are no backends.
   std::function<std::string(const metadata::state::TaskRow&)> backend_of = {};
-  tasks::BackendRepair* repair = nullptr;  // null: there are no backends
+  tasks::BackendRepair* repair = nullptr;
   jobs::Runner* runner = nullptr;
 };
 

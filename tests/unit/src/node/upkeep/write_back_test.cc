@@ -128,6 +128,12 @@ TEST_F(WriteBackTest, WhenTheTagArrivesAllThatItReachesIsThere) {
   EXPECT_TRUE(Cluster::eventually([&] { return tasks() == 0; }));
 }
 
+TEST_F(WriteBackTest, ANodeWithoutBackendsLeavesTheTasksAlone) {
+  const backend::Backends none;
+  EXPECT_FALSE(WriteBack({}, catalog_, nullptr, none, clock_).may_run());
+  EXPECT_TRUE(write_back_.may_run());
+}
+
 TEST_F(WriteBackTest, AManifestWithoutATagArrivesToo) {
   const Image image = push(pattern(1000), {});
   EXPECT_TRUE(
