@@ -7,6 +7,7 @@
 
 #include "config/load.h"
 #include "config/shared.h"
+#include "config/tree.h"
 #include "src/core/digest.h"
 #include "tests/unit/temporary_folder.h"
 
