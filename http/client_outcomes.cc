@@ -46,6 +46,8 @@ void ClientOutcomes::record(const http::Operation& request, int status, const Re
   if (!has_repository && !(is_registry && has_failed)) return;
   // A list that only an upstream can complete fails while every pull works.
   if (has_repository && route.need.verb == Verb::kList) return;
+  if (status < 300 && (route.action == Action::kReadBlob || route.action == Action::kReadManifest))
+    pulled_bytes_.add(static_cast<double>(end.body_bytes));
   Operation& operation = is_push ? pushes_ : pulls_;
   if (has_failed) {
     operation.failed.add();

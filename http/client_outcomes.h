@@ -12,6 +12,7 @@ struct RequestEnd {
   bool was_authorized = false;
   bool client_failed = false;  // it hung up, stalled or sent a malformed body
   bool was_aborted = false;    // after the response had started
+  std::uint64_t body_bytes = 0;  // of the response, as far as it was written
   std::string error{};         // the body of an error response, or why the response was aborted
 };
 
@@ -28,6 +29,8 @@ class ClientOutcomes {
   };
   Operation pulls_{"pull"};
   Operation pushes_{"push"};
+  metrics::Counter& pulled_bytes_ =
+      metrics::counter("kraken_client_pulled_bytes_total", "Bytes of blobs and manifests that were sent to clients");
   metrics::Counter& passed_on_ = metrics::counter(
       "kraken_mirror_passed_on_total",
       "Requests for a manifest of another registry that were refused, so that the runtime asks that registry");

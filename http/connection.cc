@@ -701,6 +701,7 @@ net::Task<void> Connection::reply(int status, Headers headers, std::string body)
   }
   pieces.first = wire_.out;
   KR_CO_CHECK(sent(co_await net::write_all(wire_.stream, pieces, &wire_.watchdog)));
+  if (!answer_.no_body) end_.body_bytes += body.size();
   answer_.finished = true;
   co_return Result<>{};
 }
@@ -755,6 +756,7 @@ net::Task<void> Connection::write(std::string_view bytes) {
     }
     pieces.first = bytes;
   }
+  end_.body_bytes += bytes.size();
   co_return sent(co_await net::write_all(wire_.stream, pieces, &wire_.watchdog));
 }
 
@@ -779,6 +781,7 @@ net::Task<void> Connection::write_file(int fd, std::uint64_t offset, std::uint64
       co_return is_of_socket ? sent(std::move(copied)) : copied;
     }
     offset += step;
+    end_.body_bytes += step;
     if (offset < end) KR_CO_CHECK(co_await net::yield());  // send_file never yields within so few bytes
   }
   if (answer_.framing == Framing::kChunked)

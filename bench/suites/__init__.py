@@ -102,5 +102,6 @@ BENCHMARKS: dict[str, Benchmark] = {
     "aged/replace_blobs": aged.replace_blobs,
     "aged/replace_rows": aged.replace_rows,
     "scale/agents": scale.agents,
+    "scale/inventory": scale.inventory,
     "scale/threads": scale.threads,
 }

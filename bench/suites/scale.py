@@ -1,5 +1,6 @@
 """Large fleets and large hosts."""
 
+import json
 import time
 from collections import Counter
 from collections.abc import Iterator
@@ -70,6 +71,34 @@ def agents(context: Context) -> Iterator[Figure]:
     yield Figure("scale/recovery_requests", "1/s", per_second("requests", RECOVERY), summary=max)
     yield Figure("scale/recovery_announces", "1/s", per_second("announces", RECOVERY), target=1000, at_most=True, summary=max)
     yield Figure("scale/node_memory", "MB", [peak / 1e6 for peak in peaks], target=1000, at_most=True, summary=max)
+
+
+def inventory(context: Context) -> Iterator[Figure]:
+    """`kraken agents` with 15,000 agents, and what the nodes store about them."""
+    traffic = {kind: {"ok": 0, "failed": 0} for kind in ("pulls", "pushes", "peers")}
+    health = {"uptime_s": 1, "traffic": traffic, "policy": "0" * 16, "version": "0.7.0", "zone": "eu-west-1a", "peer_port": 16001, "cache_bytes": 1 << 36}
+    with Cluster(context.kraken) as cluster:
+        settle(cluster.start())
+
+        def report_all() -> None:
+            for number in range(AGENTS):
+                agent = {"name": f"agent{number}", "address": f"127.2.{number // 250}.{number % 250 + 1}", "port": 16002, "health": health}
+                node = cluster.nodes[number % len(cluster.nodes)]
+                assert request("POST", node.host, TRACKER_PORT, "/agents", json.dumps(agent), keep_alive=True).status == 200
+
+        def seconds(*options: str) -> float:
+            start = time.monotonic()
+            done = cluster.run("agents", *options)
+            assert done.returncode == 0 and f"0.7.0 ({AGENTS})" in done.stdout, done
+            return time.monotonic() - start
+
+        report_all()
+        yield Figure("scale/agents_page", "s", [seconds("--limit", "50") for _ in range(context.runs)])
+        yield Figure("scale/agents_all", "s", [seconds() for _ in range(context.runs)])
+        for node in cluster.nodes:
+            node.stop()
+        stored = sum(node.bytes_in("**/agents.json") for node in cluster.nodes)
+    yield Figure("scale/stored_per_agent", "bytes", [stored / AGENTS], target=500, at_most=True)
 
 
 def threads(context: Context) -> Iterator[Figure]:

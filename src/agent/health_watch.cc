@@ -18,6 +18,8 @@ std::uint32_t whole_seconds_since(MonotonicTime time) {
   return static_cast<std::uint32_t>((system_clock().monotonic() - time) / std::chrono::seconds(1));
 }
 
+}  // namespace
+
 PullTotals pull_totals() {
   const auto sum = [](const char* name, const metrics::Labels& labels = {}) {
     return static_cast<std::uint64_t>(metrics::sum_of(name, labels));
@@ -27,10 +29,9 @@ PullTotals pull_totals() {
       .failed = sum("kraken_client_requests_total", {{"operation", "pull"}, {"result", "failed"}}),
       .passed_on = sum("kraken_mirror_passed_on_total"),
       .peer_bytes = sum("kr_p2p_received_bytes_total", {{"from", "peer"}}),
-      .node_bytes = sum("kr_p2p_received_bytes_total", {{"from", "origin"}}) + sum("kraken_agent_node_bytes_total")};
+      .node_bytes = sum("kr_p2p_received_bytes_total", {{"from", "origin"}}) + sum("kraken_agent_node_bytes_total"),
+      .served_bytes = sum("kraken_client_pulled_bytes_total")};
 }
-
-}  // namespace
 
 void HealthWatch::dialled(const std::string& address, std::uint16_t port, const Result<>& result) {
   const MonotonicTime now = system_clock().monotonic();

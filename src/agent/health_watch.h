@@ -7,6 +7,9 @@
 
 namespace kraken::agent {
 
+/// Since this process started.
+PullTotals pull_totals();
+
 class HealthWatch {
  public:
   /// How often an agent in trouble probes its peers and reports.

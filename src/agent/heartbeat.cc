@@ -1,5 +1,6 @@
 #include "src/agent/heartbeat.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "src/base/backoff.h"
@@ -9,7 +10,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Duration kBeatInterval = 30s;  // A node forgets an agent after three (src/node/tracker/agents.h).
+constexpr Duration kBeatInterval = 30s;  // An agent is missing after three (src/node/tracker/agents.h).
 constexpr Backoff kTroubledPause{1s, kBeatInterval};
 
 /// Uber Kraken's trackers do not know the route.
@@ -37,15 +38,20 @@ Heartbeat::Heartbeat(Cluster& cluster, const HealthWatch& health, net::Event& re
 
 net::Task<> Heartbeat::beat() {
   reported_.reset();
-  KR_CO_TRY(const Report report, co_await write_(is_cluster_ready_));
-  const api::Heartbeat& message = report.message;
+  KR_CO_TRY(Report report, co_await write_(is_cluster_ready_));
+  api::Heartbeat& message = report.message;
+  const PullTotals totals = pull_totals();
+  message.pulled = totals - acknowledged_;
+  if (message.health && message.health->last_hour)  // After a long outage, the rest is too old to count.
+    message.pulled = message.pulled->with(*message.health->last_hour, std::ranges::min);
   api::Heartbeat farewell{.name = message.name, .address = message.address, .port = message.port, .leaves = true};
-  // If no node can be told of the move, the old address is forgotten after a while.
+  // If no node can be told of the move, the old address counts as missing.
   if (const auto before = std::exchange(farewell_, farewell); before && before->address != message.address)
     std::ignore = co_await cluster_.tell_all(*before);
 
   const auto reply = co_await cluster_.tell(message, std::hash<std::string>{}(message.address));
   if (!reply && reply.error().code == Code::kCancelled) co_return std::unexpected(reply.error());
+  if (reply) acknowledged_ = totals;
   set_pace(report, reply);
   if (reply && !reply->node.empty()) {
     farewell.except = reply->node;
@@ -84,7 +90,9 @@ net::Task<> Heartbeat::leave_other_nodes(api::Heartbeat farewell) {
 }
 
 net::Task<> Heartbeat::leave() {
-  if (farewell_) KR_CO_CHECK(co_await cluster_.tell_all(*farewell_));
+  if (!farewell_) co_return Result<>();
+  farewell_->pulled = pull_totals() - acknowledged_;
+  KR_CO_CHECK(co_await cluster_.tell_all(*farewell_));
   co_return Result<>();
 }
 

@@ -47,6 +47,7 @@ class Heartbeat {
   std::optional<api::Heartbeat> farewell_;  // for the name and address under which the cluster lists this agent
   std::optional<AgentHealth> reported_;     // none while a report is under way
   std::string node_;                        // the label of the node that replied last
+  PullTotals acknowledged_;                 // what the nodes have counted
   bool is_cluster_ready_ = false;
   bool has_failed_ = false;
   std::uint32_t troubled_beats_ = 0;  // in a row

@@ -38,7 +38,11 @@ inline constexpr struct Status {
   Typed<Limit, admin::Events> events{admin(kGet, "/events")}, node_events{events.with(kThisNode)};
   Typed<OfPulls, admin::Pulls> pulls{admin(kGet, "/pulls")}, node_pulls{pulls.with(kThisNode)};
   Typed<void, admin::SwarmLook> swarm{admin(kGet, "/swarm/look")}, node_swarm{swarm.with(kThisNode)};
-  Typed<void, admin::Fleet> node_agents{admin(kGet, "/internal/v1/fleet")};
+  static constexpr Limits kWholeFleet{.body_bytes = 16 << 20, .response_bytes = 128 << 20};
+  Typed<admin::AgentQuery, admin::AgentList> agents{admin(kGet, "/agents"), kWholeFleet};
+  Typed<void, admin::Fleet> node_agents{admin(kGet, "/internal/v1/fleet"), kWholeFleet};
+  Typed<void, admin::Fleet, admin::AgentNames> agents_named{
+      Route{kPost, "/internal/v1/fleet/named", kAdminPort, kAdmin, kShow, kAdministration}, kWholeFleet};
 } kStatus;
 
 inline constexpr struct Ring {
@@ -179,8 +183,7 @@ inline constexpr struct Console {
   Route file = admin(kGet, "/console/<file>", kAnybody, kPorts);
   Route session = admin(kGet, "/console/session", kAuthenticated, kPorts);
   Route image{kGet, "/console/images/<repository>/<reference>", kPorts, kMayPull, kReadManifest, kAdministration};
-  Route root = admin(kGet, "/", kAuthenticated), swarm = admin(kGet, "/swarm"), agents = admin(kGet, "/console/agents"),
-        rates = admin(kGet, "/console/rates");
+  Route root = admin(kGet, "/", kAuthenticated), swarm = admin(kGet, "/swarm"), rates = admin(kGet, "/console/rates");
 } kConsole;
 
 }  // namespace kraken::api

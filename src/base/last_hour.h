@@ -11,35 +11,65 @@
 
 namespace kraken {
 
-/// Agents count their clients' requests and the bytes that they fetched. Nodes count the bytes from backends.
 struct PullTotals {
+  // Agents count their clients' requests, and the bytes that they fetched and served.
   std::uint64_t served = 0, failed = 0;
   std::uint64_t passed_on = 0;  // a runtime was told to use its next registry
-  std::uint64_t peer_bytes = 0, node_bytes = 0, upstream_bytes = 0;
-  void fields(this auto& s, auto each){KR_REQUIRED(served, failed, passed_on, peer_bytes, node_bytes, upstream_bytes)}
+  std::uint64_t peer_bytes = 0, node_bytes = 0, served_bytes = 0;
+  // Nodes count the bytes from backends, and those for clients that use no agent.
+  std::uint64_t upstream_bytes = 0, direct_bytes = 0;
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(served, failed, passed_on, peer_bytes, node_bytes, upstream_bytes)
+    KR_SPARSE(served_bytes, direct_bytes);
+  }
 
   /// Applies `operation` to each pair of members.
   PullTotals with(const PullTotals& other, auto operation) const {
-    return {operation(served, other.served),         operation(failed, other.failed),
-            operation(passed_on, other.passed_on),   operation(peer_bytes, other.peer_bytes),
-            operation(node_bytes, other.node_bytes), operation(upstream_bytes, other.upstream_bytes)};
+    return {operation(served, other.served),
+            operation(failed, other.failed),
+            operation(passed_on, other.passed_on),
+            operation(peer_bytes, other.peer_bytes),
+            operation(node_bytes, other.node_bytes),
+            operation(served_bytes, other.served_bytes),
+            operation(upstream_bytes, other.upstream_bytes),
+            operation(direct_bytes, other.direct_bytes)};
   }
   PullTotals operator+(const PullTotals& other) const { return with(other, std::plus()); }
+  PullTotals operator-(const PullTotals& other) const { return with(other, std::minus()); }
+  friend bool operator==(const PullTotals&, const PullTotals&) = default;
 };
 
 class LastHour {
  public:
-  /// `totals`: since the process started. Call it at least once a minute.
-  PullTotals sample(const PullTotals& totals, MonotonicTime now) {
-    if (samples_.empty() || now - samples_.back().first >= std::chrono::minutes(1)) samples_.emplace_back(now, totals);
-    for (; now - samples_.front().first >= std::chrono::hours(1); samples_.pop_front())
-      before_ = samples_.front().second;
-    return totals.with(before_, std::minus());
+  using Minutes = std::deque<std::pair<MonotonicTime, PullTotals>>;  // with their starts, the oldest first
+
+  /// REQUIRES: `at` is not before that of an earlier call.
+  void add(const PullTotals& more, MonotonicTime at) {
+    if (more == PullTotals()) return;
+    expire(at);
+    if (minutes_.empty() || at - minutes_.back().first >= std::chrono::minutes(1))
+      minutes_.emplace_back(at, PullTotals());
+    minutes_.back().second = minutes_.back().second + more;
   }
 
+  /// Adds what this process's counters have gained since the last call, and returns the sum of the hour.
+  PullTotals sample(const PullTotals& counters, MonotonicTime now) {
+    add(counters - std::exchange(counters_, counters), now);
+    expire(now);
+    PullTotals sum;
+    for (const auto& [start, totals] : minutes_) sum = sum + totals;
+    return sum;
+  }
+
+  const Minutes& minutes() const { return minutes_; }
+
  private:
-  std::deque<std::pair<MonotonicTime, PullTotals>> samples_;
-  PullTotals before_;
+  void expire(MonotonicTime now) {
+    while (!minutes_.empty() && now - minutes_.front().first >= std::chrono::hours(1)) minutes_.pop_front();
+  }
+
+  Minutes minutes_;
+  PullTotals counters_;
 };
 
 }  // namespace kraken

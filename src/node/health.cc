@@ -235,6 +235,7 @@ admin::StatusDeps Health::status_deps(const Swarm& swarm, const peers::Agents& f
           .nodes = &metadata_.nodes,
           .fleet = &fleet,
           .agents = &swarm.agents,
+          .inventory = &swarm.inventory,
           .peer_index = metadata_.peer_index.get(),
           .clients = &clients,
           .files = storage_.files.get(),

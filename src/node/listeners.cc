@@ -150,10 +150,11 @@ void Servers::add_admin_routes(http::Router& router) {
   admin::add_repository_routes(router, *jobs_.runner, *storage_.catalog, [this] { return storage_.blobs->disk.push_load(); });
   teams::add_routes(router, *teams_);
   agents_.add_route(router);
+  swarm_.inventory.add_route(router);
   preheat::add_routes(router, *preheat_);
   jobs_.backup->add_routes(router, [this] {
     std::vector<backup::AgentAddress> agents;
-    for (const tracker::Agents::Agent& agent : swarm_.agents.list()) agents.push_back({agent.address, agent.port});
+    for (const auto& [agent, health] : swarm_.agents.list()) agents.push_back({agent.address, agent.port});
     return agents;
   });
   remotes::add_routes(router, *jobs_.runner, *jobs_.comparison);

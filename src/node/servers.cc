@@ -64,19 +64,6 @@ http::Seats::Deps Servers::seat_deps() {
           .on_held = [this](MonotonicTime since) { storage_.blobs->disk.note_push(since); }};
 }
 
-admin::Fleet Servers::own_agents() const {
-  admin::Fleet fleet;
-  for (const tracker::Agents::Agent& agent : swarm_.agents.list())
-    fleet.agents.push_back({.name = agent.name,
-                            .address = agent.address,
-                            .identity = agent.identity,
-                            .policy = agent.health ? agent.health->policy : "",
-                            .port = agent.port,
-                            .heard_s = in_seconds(agent.heard),
-                            .can_encrypt = agent.health && agent.health->can_encrypt});
-  return fleet;
-}
-
 Result<> Servers::start_admin() {
   runtime_.record_authority();
   KR_CHECK(admin_server_->listen(runtime_.own_address->listen(), config_.admin.port));

@@ -48,7 +48,6 @@ class Servers {
  private:
   http::Seats::Deps seat_deps();
   void make_servers();
-  admin::Fleet own_agents() const;
   void list_names(const config::NodeConfig& config);
   void add_admin_routes(http::Router& router);
   void add_role_routes(http::Router& router);
@@ -79,7 +78,7 @@ class Servers {
   std::unique_ptr<PauseRelay> pause_relay_;
   const peers::Agents agents_{{.nodes = metadata_.nodes,
                                .client = *runtime_.client,
-                               .own = [this] { return own_agents(); },
+                               .own = [this] { return swarm_.inventory.own(); },
                                .finish_ends_plaintext = swarm_.encrypts_after_rollout()}};
   admin::StatusDeps status_;
   std::unique_ptr<teams::Context> teams_;

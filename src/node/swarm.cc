@@ -3,6 +3,7 @@
 #include "src/api/uber.h"
 #include "src/base/backoff.h"
 #include "src/base/log.h"
+#include "src/base/metric_values.h"
 
 namespace kraken::node {
 
@@ -23,15 +24,27 @@ p2p::Tuning tuning_of(const config::Scheduler& scheduler) {
   return tuning;
 }
 
+PullTotals own_pull_totals() {
+  const auto sum = [](const char* name) { return static_cast<std::uint64_t>(metrics::sum_of(name)); };
+  return {.upstream_bytes = sum("kraken_blobs_refreshed_bytes_total") + sum("kraken_blobs_passed_through_bytes_total"),
+          .direct_bytes = sum("kraken_client_pulled_bytes_total")};
+}
+
 }  // namespace
 
 Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Storage& storage)
-    : config_(runtime.config),
+    : inventory({.agents = agents,
+                 .nodes = metadata.nodes,
+                 .pool = *runtime.pool,
+                 .file = std::filesystem::path(runtime.config.metadata.path) / "agents.json",
+                 .counters = own_pull_totals}),
+      config_(runtime.config),
       encrypts_after_rollout_(config_.p2p.encryption == "auto" && runtime.gate != nullptr),
       membership_(membership),
       metadata_(metadata),
       scope_(runtime.workers, runtime.loops->next().executor()) {
   const config::NodeConfig& config = runtime.config;
+  inventory.add_workers(scope_);
   tracker::ClusterHolders::Options placement;
   placement.max_replica = config.hashring.max_replica;
   holders = std::make_unique<tracker::ClusterHolders>(

@@ -10,6 +10,7 @@
 #include "src/node/tracker/agents.h"
 #include "src/node/tracker/cluster.h"
 #include "src/node/tracker/grants.h"
+#include "src/node/tracker/inventory.h"
 #include "src/p2p/scheduler.h"
 
 namespace kraken::node {
@@ -23,6 +24,7 @@ struct Swarm {
   p2p::Encryption::Mode encryption() const;
 
   tracker::Agents agents;
+  tracker::Inventory inventory;
   std::unique_ptr<tracker::ClusterHolders> holders;
   std::unique_ptr<tracker::ClusterMetaInfo> metainfo;
   std::unique_ptr<tracker::Grants> grants;    // null without authentication

@@ -1,7 +1,7 @@
 // kraken status: the cluster's health, once or as it changes.
 
 #include <algorithm>
-#include <iterator>
+#include <cmath>
 #include <set>
 #include <thread>
 
@@ -9,6 +9,7 @@
 #include "src/base/printable.h"
 #include "tools/cluster/rollout.h"
 #include "tools/command.h"
+#include "tools/diagnose/agent_output.h"
 #include "tools/diagnose/problem_output.h"
 #include "tools/image_names.h"
 #include "tools/status_session.h"
@@ -149,30 +150,43 @@ void append_nodes(std::string& out, const std::vector<admin::NodeStatus>& nodes)
   append_to(out, "{}\n", format_table(rows));
 }
 
+std::string agent_state_text(const admin::AgentStatus& agent) {
+  const std::string_view state = admin::state_of(agent);
+  if (state == admin::agent_state::kUnknown) return "unknown: last report " + human_duration(agent.heard_s) + " ago";
+  return state == admin::agent_state::kProblem ? quote_node(agent.problem) : std::string(state);
+}
+
 /// Those that wait for something first, since a fleet has more than a terminal.
 void append_agents(std::string& out, const admin::ClusterStatus& status) {
-  const auto& all = status.agents;
-  if (all.empty()) return;
-  std::vector<admin::AgentStatus> agents;
-  for (const bool with_problem : {true, false})
-    std::ranges::copy_if(all, std::back_inserter(agents), [&](const admin::AgentStatus& agent) {
-      return (agent.is_overdue() || !agent.problem.empty()) == with_problem;
-    });
-  std::size_t known = 0;
-  for (const admin::NodeStatus& node : status.nodes) known += node.agents_known;
-  known = std::max(known, agents.size());
   Rows rows{{"AGENT", "ADDRESS", "STATE"}};
-  for (std::size_t i = 0; i < std::min(agents.size(), kAgentsShown); ++i) {
-    const admin::AgentStatus& agent = agents[i];
-    rows.push_back({agent.name, agent.address,
-                    agent.is_overdue()      ? "unknown: last report " + human_duration(agent.heard_s) + " ago"
-                    : agent.problem.empty() ? "ready"
-                                            : quote_node(agent.problem)});
-  }
-  append_to(out, "{}", format_table(rows));
-  if (known > kAgentsShown)
-    append_to(out, "and {} more agents; -o json lists the first {}\n", known - kAgentsShown, admin::kAgentsListed);
-  out += "\n";
+  for (const bool is_ready : {false, true})
+    for (const admin::AgentStatus& agent : status.agents)
+      if ((admin::state_of(agent) == admin::agent_state::kReady) == is_ready && rows.size() <= kAgentsShown)
+        rows.push_back({agent.name, agent.address, agent_state_text(agent)});
+  if (!status.agents.empty()) append_to(out, "{}\n", format_table(rows));
+  if (!status.agent_states.empty())
+    append_to(out, "Agents: {}; `kraken agents` lists them\n", states_text(status.agent_states));
+}
+
+void append_last_hour(std::string& out, const admin::ClusterStatus& status) {
+  const PullTotals& hour = status.last_hour;
+  const std::string requests =
+      fmt::format("agents served {} requests, failed {} and passed on {}", hour.served, hour.failed, hour.passed_on);
+  if (!status.savings) return append_to(out, "Last hour: {}\n", requests);
+  const admin::Savings& savings = *status.savings;
+  const auto share = [&](std::uint64_t bytes) {
+    return std::lround(100 * static_cast<double>(bytes) / static_cast<double>(savings.received_bytes));
+  };
+  append_to(out, "Last hour: hosts received {}", bytes_text(savings.received_bytes));
+  if (savings.received_bytes > 0)
+    append_to(out, ": {}% from their caches, {}% from peers, {}% from nodes, {}% from upstreams",
+              share(savings.cache_bytes), share(savings.peer_bytes), share(savings.node_bytes),
+              share(savings.upstream_bytes));
+  if (savings.spared_bytes)
+    append_to(out, "\n  upstreams sent {} and were spared {}", bytes_text(hour.upstream_bytes),
+              bytes_text(savings.spared_bytes));
+  append_to(out, "\n  {}\n", requests);
+  if (!savings.partial.empty()) append_to(out, "  these figures are {}\n", savings.partial);
 }
 
 std::string backlog_text(const admin::Backlog& backlog) {
@@ -239,13 +253,7 @@ void append_table(std::string& out, const admin::ClusterStatus& status, bool ver
   if (std::ranges::any_of(status.nodes, &admin::NodeStatus::open))
     append_to(out, "Open: anyone who reaches the nodes can read, write and administer without a login (access.open)\n");
   out += problem_lines(status.problems);
-  const PullTotals& hour = status.last_hour;
-  append_to(
-      out,
-      "Last hour: agents served {} requests, failed {} and passed on {}; {} came from peers, {} from nodes, {} from "
-      "backends\n",
-      hour.served, hour.failed, hour.passed_on, bytes_text(hour.peer_bytes), bytes_text(hour.node_bytes),
-      bytes_text(hour.upstream_bytes));
+  append_last_hour(out, status);
   out += "\n";
   append_nodes(out, status.nodes);
   append_agents(out, status);

@@ -88,8 +88,9 @@ Outcome jobs_outcome(const AdminSession& session, std::string_view schema, const
     if (job.warning) note("warning: " + *job.warning);
     for (const auto& [target, error] : job.failures) note(target + ": " + error);
     if (job.failed > job.failures.size()) note(fmt::format("{} more agents failed", job.failed - job.failures.size()));
+    for (const std::string& agent : job.missing) note(agent + ": not reached, because it is missing");
     if (job.state == "CANCELLED" || (job.state == "FAIL" && job.done == 0)) code = kExitFailed;
-    if (job.state == "FAIL" && code == kExitOk) code = kExitPartial;
+    if ((job.state == "FAIL" || (job.state == "SUCCESS" && !job.missing.empty())) && code == kExitOk) code = kExitPartial;
   }
   return {session.document(schema, api::PreheatJobs{jobs}, text), code};
 }
@@ -178,7 +179,7 @@ Commands preheat_commands() {
           command<preheat_command::start, preheat_command::StartArguments>(
               "preheat start", "Start a job for each image and wait for it",
               "Example:\n  kraken preheat start team/app:v2 --agents 'web-*'\n\n"
-              "Exits with code 8 if agents failed. Interrupting the command does not stop the job."),
+              "Exits with code 8 if agents failed or are missing. Interrupting the command does not stop the job."),
           command<preheat_command::status, preheat_command::StatusArguments>(
               "preheat status", "Show a job's progress and the targets that failed",
               "Example:\n  kraken preheat status 5f0c2a9e41d7b368 --watch"),

@@ -32,6 +32,7 @@ struct BlockArguments {
 Outcome except_unconfirmed(Outcome outcome, const teams::Blocks& state) {
   return std::move(outcome)
       .except_on(state.unconfirmed, "not confirmed by: ")
+      .except_on(state.missing, "not confirmed, because it is missing: ")
       .except_on(state.unanswered, "cannot see the agents of: ");
 }
 

@@ -193,9 +193,10 @@ struct PreheatJob {
   std::map<std::string, std::string> failures{};
   Text warning{};
   bool unpack = false;
+  Names missing{};  // agents that a pattern matches, but that have stopped reporting
   void fields(this auto& s, auto each) {
     KR_REQUIRED(id, image, digest, platform)
-    KR_ADDED(include, unpack)
+    KR_ADDED(include, unpack, missing)
     KR_REQUIRED(by, created, state, done, of, failed, done_bytes, total_bytes, failures, warning)
   }
 };

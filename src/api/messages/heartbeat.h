@@ -14,7 +14,10 @@ struct Heartbeat {
   std::optional<AgentHealth> health{};
   bool leaves = false;   // it stops, or now reports to another node
   std::string except{};  // the label of that node
-  void fields(this auto& s, auto each) { KR_ADDED(name, address) KR_SPARSE(port, problem, health, leaves, except) }
+  std::optional<PullTotals> pulled{};  // since the last report that a node replied to
+  void fields(this auto& s, auto each) {
+    KR_ADDED(name, address) KR_SPARSE(port, problem, health, leaves, except, pulled)
+  }
 };
 
 struct HeartbeatReply {

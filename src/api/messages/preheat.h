@@ -57,7 +57,8 @@ using AddressesByName = std::map<std::string, std::set<std::string>>;
 struct NodeAgents {
   AddressesByName agents{};
   bool just_started = false;  // so some of them may not have reported yet
-  void fields(this auto& s, auto each) { KR_ADDED(agents, just_started) }
+  AddressesByName missing{};
+  void fields(this auto& s, auto each) { KR_ADDED(agents, just_started) KR_SPARSE(missing) }
 };
 
 /// An agent's last report to a node. It travels as an array of the two members.

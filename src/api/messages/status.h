@@ -8,6 +8,7 @@
 #include <set>
 #include <vector>
 
+#include "src/api/messages/agent_state.h"
 #include "src/base/last_hour.h"
 #include "src/base/outcomes.h"
 #include "src/base/problem_kinds.h"
@@ -158,17 +159,6 @@ struct ClosedPorts {
   void fields(this auto& s, auto each) { KR_REQUIRED(node, ports, error, admin, replication) }
 };
 
-struct AgentStatus {
-  std::string name{}, address{}, problem{}, node{};
-  double heard_s = 0;
-  bool reports_traffic = false;
-  std::string identity{};  // the label in its certificate
-  std::uint16_t peer_port = 0;
-  void fields(this auto& s, auto each) {
-    KR_REQUIRED(name, address, heard_s) KR_SPARSE(problem, node, reports_traffic, identity, peer_port)
-  }
-  bool is_overdue() const { return heard_s > 45; }  // agents report every 30 s
-};
 inline constexpr std::size_t kAgentsListed = 1000;  // the others are counted
 
 struct Backlog {
@@ -301,8 +291,10 @@ struct NodeStatus {
   Counters counters{};
   std::optional<std::vector<AgentStatus>> agents{};  // ClusterStatus has these two merged instead
   std::vector<ShardView> shards{};
-  PullTotals last_hour{};  // with that of its agents
-  bool open = false;       // by access.open
+  AgentCounts agent_states{};
+  PullTotals last_hour{};             // with that of its agents
+  std::optional<double> counted_s{};  // for this long, `last_hour` lacks nothing
+  bool open = false;                  // by access.open
   void fields(this auto& s, auto each) {
     KR_REQUIRED(label, host, weight, up) KR_SPARSE(error, leaves) if (!s.up) return;
     KR_REQUIRED(version, incarnation, blob_store, uptime_s, ready, roles, ring, groups, peers, disk, resident_bytes)
@@ -311,7 +303,7 @@ struct NodeStatus {
     KR_ADDED(last_hour)
     KR_SPARSE(not_ready, not_ready_code, takes_no_pushes, takes_no_pushes_code, backends, remotes, conflicts)
     KR_SPARSE(certificate, users_file, audit_log, open_peers, foreign_backends, certificates, links, zone)
-    KR_SPARSE(pull_secrets, notes, fenced, tasks, backend_states, agents, shards, open)
+    KR_SPARSE(pull_secrets, notes, fenced, tasks, backend_states, agents, shards, open, agent_states, counted_s)
   }
 };
 
@@ -338,6 +330,18 @@ struct ClusterHealth {
   void fields(this auto& s, auto each) { KR_REQUIRED(state, tolerance, since, text) }
 };
 
+/// What hosts received in the last hour. The four shares add up to `received_bytes`.
+struct Savings {
+  std::uint64_t received_bytes = 0;
+  std::uint64_t cache_bytes = 0, peer_bytes = 0, node_bytes = 0, upstream_bytes = 0;
+  std::optional<std::uint64_t> spared_bytes{};  // received, less what backends sent; none without backends
+  double counted_s = 0;                         // the part of the hour that the responding nodes have in full
+  std::string partial{};                        // what the figures lack, in words; empty: nothing
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(received_bytes, cache_bytes, peer_bytes, node_bytes, upstream_bytes, spared_bytes, counted_s, partial)
+  }
+};
+
 /// GET /status.
 struct ClusterStatus {
   std::string words{}, asked{};
@@ -358,11 +362,13 @@ struct ClusterStatus {
   ClusterHealth health{};
   std::optional<RawJson> backup{};  // of src/node/backup
   std::optional<RolloutStatus> rollout{};
+  AgentCounts agent_states{};  // also of those that `agents` leaves out
   PullTotals last_hour{};
+  std::optional<Savings> savings{};
   bool is_brief = false;
   void fields(this auto& s, auto each) {
     KR_REQUIRED(words, asked, nodes, summary, repair, links, remotes, tasks, backends, problems, at, traffic, health)
-    KR_ADDED(last_hour) KR_SPARSE(next, zone_risks, backup, rollout) if (s.is_brief) return;
+    KR_ADDED(last_hour) KR_SPARSE(next, zone_risks, backup, rollout, agent_states, savings) if (s.is_brief) return;
     KR_REQUIRED(shards, agents)
   }
   /// Its epoch is 0 if no node has a ring.

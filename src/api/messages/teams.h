@@ -45,7 +45,8 @@ struct Blocks {
   std::size_t agents = 0;
   Names unconfirmed{};  // agents that enforce another list
   Names unanswered{};   // nodes, whose agents are not counted
-  void fields(this auto& s, auto each) { KR_REQUIRED(blocks, agents, unconfirmed, unanswered) }
+  Names missing{};      // agents that are not counted, and last enforced another list
+  void fields(this auto& s, auto each) { KR_REQUIRED(blocks, agents, unconfirmed, unanswered) KR_ADDED(missing) }
 };
 
 struct Whereabouts {

@@ -8,6 +8,7 @@
 
 #include "src/node/health/outlook.h"
 #include "src/node/health/problems.h"
+#include "src/node/health/savings.h"
 #include "src/node/health/zone_risks.h"
 #include "src/node/replication/waiting.h"
 
@@ -56,32 +57,20 @@ void merge_shards(ClusterStatus& status) {
   }
 }
 
-/// A clone that has kept its original's name cannot notice that itself.
-void mark_clones(std::vector<AgentStatus>& agents) {
-  std::map<std::string, std::vector<AgentStatus*>> by_name;
-  for (AgentStatus& agent : agents)
-    if (agent.identity == agent.name && !agent.is_overdue()) by_name[agent.name].push_back(&agent);
-  for (const auto& [name, hosts] : by_name)
-    for (AgentStatus* const host : hosts)
-      if (hosts.size() > 1 && host->problem.empty())
-        host->problem =
-            fmt::format("{} hosts share this identity; give each clone its own host name or agent.label, and enroll it",
-                        hosts.size());
-}
-
-/// By name, each once: an agent that turned to another node is still known to the one before for a while.
 void merge_agents(ClusterStatus& status) {
-  std::map<std::pair<std::string, std::string>, AgentStatus> agents;
+  std::vector<AgentStatus> records;
   for (NodeStatus& node : status.nodes) {
+    AgentCounts listed;
     for (AgentStatus& agent : std::exchange(node.agents, {}).value_or(std::vector<AgentStatus>())) {
       agent.node = node.label;
-      AgentStatus& known = agents.try_emplace({agent.name, agent.address}, agent).first->second;
-      if (agent.heard_s < known.heard_s) known = agent;
+      ++listed[std::string(state_of(agent))];
+      records.push_back(std::move(agent));
     }
+    if (!node.agent_states.empty()) listed = node.agent_states;  // they include the unlisted and the absent
+    for (const auto& [state, count] : listed) status.agent_states[state] += count;
   }
-  for (auto& [name, agent] : agents)
-    if (status.agents.size() < kAgentsListed) status.agents.push_back(std::move(agent));
-  mark_clones(status.agents);
+  status.agents = settle(std::move(records));
+  status.agents.resize(std::min(status.agents.size(), kAgentsListed));
 }
 
 /// The element of the sorted list that has the same key as `like`. It is inserted if there is none.
@@ -151,6 +140,7 @@ ClusterStatus cluster_status(std::vector<NodeStatus> nodes, std::size_t nodes_in
   merge_shards(out);
   merge_agents(out);
   for (const NodeStatus& node : out.nodes) add_up(out, node);
+  out.savings = savings_of(out);
   count_repaired_shards(out);
   out.next = next_node(out, max_replica);
   out.words = promise(nodes_in_ring, max_replica, *out.next);

@@ -1,15 +1,8 @@
 #include "src/node/health/monitor.h"
 
-#include "src/base/metric_values.h"
 #include "src/node/health/node_status.h"
 
 namespace kraken::admin {
-
-PullTotals Monitor::last_hour() {
-  const std::scoped_lock lock(last_hour_mutex_);
-  const auto refreshed = static_cast<std::uint64_t>(metrics::sum_of("kraken_blobs_refreshed_bytes_total"));
-  return last_hour_.sample({.upstream_bytes = refreshed}, system_clock().monotonic());
-}
 
 void add_monitor(net::WorkerScope& scope, const StatusDeps& deps) {
   constexpr Duration kCheckInterval = std::chrono::seconds(5);

@@ -2,9 +2,6 @@
 // What a node remembers for /status and the metrics, and the periodic checks that update it.
 // Threads: the checks run on the scope's loop; the rest is for any thread.
 
-#include <mutex>
-
-#include "src/base/last_hour.h"
 #include "src/net/failing_workers.h"
 #include "src/node/health/disk_watch.h"
 #include "src/node/health/peer_watch.h"
@@ -19,13 +16,6 @@ struct Monitor {
   TaskWatch tasks;
   ProblemHistory history;
   net::FailingWorkers workers;
-
-  /// The totals of this node alone.
-  PullTotals last_hour();
-
- private:
-  std::mutex last_hour_mutex_;
-  LastHour last_hour_;
 };
 
 /// Adds the workers that update `deps.monitor`. `deps` must last until the scope has stopped.

@@ -18,6 +18,7 @@
 #include "src/node/health/status.h"
 #include "src/node/replication/replication.h"
 #include "src/node/teams/pull_secrets.h"
+#include "src/node/tracker/inventory.h"
 #include "src/node/tracker/peer_index.h"
 #include "src/node/upkeep/write_back.h"
 #include "storage/backend/backends.h"
@@ -236,6 +237,17 @@ Counters traffic_counters() {
           .tag_latency = tag_latency.buckets};
 }
 
+void add_agents(NodeStatus& node, const StatusDeps& deps) {
+  std::vector<AgentStatus> listed;
+  for (tracker::Agents::Running& running : deps.agents->list())
+    if (listed.size() < kAgentsListed) listed.push_back(std::move(running.agent));
+  node.agents = settle(std::move(listed));
+  node.agent_states = deps.inventory->counts();
+  const tracker::Agents::Hour hour = deps.inventory->last_hour();
+  node.last_hour = hour.totals;
+  node.counted_s = in_seconds(hour.counted);
+}
+
 /// What both /status and the metrics need. Updates the problem history.
 NodeStatus describe(const StatusDeps& deps, const Condition& condition) {
   const std::vector<peers::Member> members = deps.nodes->members();
@@ -272,14 +284,7 @@ NodeStatus describe(const StatusDeps& deps, const Condition& condition) {
     out.peers.push_back({peer.label, peer.refused, peer.way, peer.up, milliseconds(peer.heard)});
   for (const vitals::Disk& disk : condition.disks) out.disk[disk.store] = disk_status(disk, deps.monitor->disks);
   add_shard_views(out, deps.groups->status());
-  out.agents.emplace();
-  for (const AgentSeen& agent : std::span(agents).first(std::min(agents.size(), kAgentsListed)))
-    out.agents->push_back({agent.name, agent.address, agent.problem, "", in_seconds(agent.heard),
-                           agent.health != nullptr, agent.identity,
-                           agent.health ? agent.health->peer_port : std::uint16_t{0}});
-  out.last_hour = deps.monitor->last_hour();
-  for (const AgentSeen& agent : agents)
-    if (agent.health && agent.health->last_hour) out.last_hour = out.last_hour + *agent.health->last_hour;
+  add_agents(out, deps);
   out.failure_tolerance = failure_tolerance(out, deps);
   const RaisedProblems raised = raised_problems();
   derive_problem_fields(out, raised);
@@ -316,6 +321,12 @@ void measure(const StatusDeps& deps) {
                  "How many more nodes may fail before pushes or pulls do, as this node sees it")
       .set(static_cast<double>(node.failure_tolerance));
   metrics::gauge("kraken_agents", "Agents that report to this node").set(static_cast<double>(node.agents_known));
+  for (const std::string_view name : agent_state::kAll) {
+    const auto count = node.agent_states.find(std::string(name));
+    metrics::gauge("kraken_fleet_agents", "Agents that last reported to this node, by their state in `kraken agents`",
+                   {{"state", std::string(name)}})
+        .set(count == node.agent_states.end() ? 0 : static_cast<double>(count->second));
+  }
   for (const auto& [kind, backlog] : node.tasks)
     metrics::gauge("kraken_task_oldest_age_seconds",
                    "Seconds for which the oldest background task has been due, in the shards that this node leads",

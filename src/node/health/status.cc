@@ -8,6 +8,7 @@
 #include "src/api/binder.h"
 #include "src/net/deadline.h"
 #include "src/node/backup/service.h"
+#include "src/node/health/agent_list.h"
 #include "src/node/health/cluster_status.h"
 #include "src/node/health/node_status.h"
 #include "src/node/health/swarm.h"
@@ -63,13 +64,19 @@ net::Task<ClusterStatus> whole_status(bool is_brief, const StatusDeps& deps) {
   }
 }
 
+net::Task<AgentList> find_agents(const StatusDeps& deps, AgentQuery query) {
+  KR_CO_TRY(Fleet fleet, co_await deps.fleet->list());
+  co_return list_agents(std::move(fleet), query);
+}
+
 }  // namespace
 
 std::vector<AgentSeen> agents_seen(const StatusDeps& deps) {
   std::vector<AgentSeen> seen;
-  for (tracker::Agents::Agent& agent : deps.agents->list())
-    seen.push_back({std::move(agent.name), std::move(agent.address), std::move(agent.problem), agent.heard, agent.port,
-                    std::move(agent.health), std::move(agent.identity)});
+  for (auto& [agent, health] : deps.agents->list())
+    seen.push_back({std::move(agent.name), std::move(agent.address), std::move(agent.problem),
+                    std::chrono::duration_cast<Duration>(std::chrono::duration<double>(agent.heard_s)), agent.port,
+                    std::move(health), std::move(agent.identity)});
   return seen;
 }
 
@@ -78,6 +85,7 @@ void add_status_routes(http::Router& router, const StatusDeps& deps) {
   serve(api::kStatus.node, node_status);
   serve(api::kStatus.cluster, std::bind_front(whole_status, false));
   serve(api::kStatus.brief, std::bind_front(whole_status, true));
+  serve(api::kStatus.agents, find_agents);
   serve(api::kStatus.swarm, look_everywhere);
   serve(api::kStatus.node_swarm, look_here);
 }

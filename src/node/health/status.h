@@ -4,6 +4,7 @@
 //   GET /status             ClusterStatus (src/api/messages/status.h), for which this node asks all others
 //   GET /status?scope=node  NodeStatus of this node alone
 //   GET /status?brief=true  without "shards", "agents" and indentation
+//   GET /agents             AgentList (src/api/messages/fleet.h)
 //
 // A node that does not respond within a second is listed with "up": false and the error.
 // Threads: handlers run on any loop. What StatusDeps points to outlives the server.
@@ -69,6 +70,7 @@ class PullSecrets;
 }
 namespace kraken::tracker {
 class Agents;
+class Inventory;
 class PeerIndex;
 }  // namespace kraken::tracker
 
@@ -115,6 +117,7 @@ struct StatusDeps {
   const peers::Nodes* nodes = nullptr;
   const peers::Agents* fleet = nullptr;
   const tracker::Agents* agents = nullptr;  // those that report to this node
+  const tracker::Inventory* inventory = nullptr;
   const tracker::PeerIndex* peer_index = nullptr;
   const http::ClientOutcomes* clients = nullptr;
   const blob::Store* files = nullptr;

@@ -64,12 +64,13 @@ net::Task<http::Answer> fetch_from_agent(http::Client& client, api::AgentAddress
 }
 
 net::Task<Fleet> Agents::list() const {
-  KR_CO_TRY(const auto nodes, co_await deps_.nodes.call_all(api::kStatus.node_agents(), ready(deps_.own())));
-  Fleet all{.unanswered = nodes.unanswered()};
-  for (const Fleet& node : nodes.values) all.agents.insert(all.agents.end(), node.agents.begin(), node.agents.end());
-  // An agent that has changed nodes is known to both for a while.
-  std::ranges::sort(all.agents, {}, [](const FleetAgent& one) { return std::tie(one.name, one.address, one.heard_s); });
-  all.agents.erase(std::ranges::unique(all.agents, {}, &FleetAgent::title).begin(), all.agents.end());
+  KR_CO_TRY(auto nodes, co_await deps_.nodes.call_all(api::kStatus.node_agents(), ready(deps_.own()), {.with_leaving = true}));
+  // A node that has left the ring may have been stopped for good.
+  for (const Member& member : deps_.nodes.members())
+    if (member.leaves) nodes.errors.erase(member.label);
+  Fleet all = Fleet::of(admin::settle(admin::records_of(nodes.values)),
+                        std::ranges::any_of(nodes.values, &Fleet::is_full));
+  all.unanswered = nodes.unanswered();
   co_return all;
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// The running agents of all nodes, and a node's calls to them. Each agent reports to one node only. Threads: any loop.
+// The agents of all nodes, and a node's calls to them. Each agent reports to one node only. Threads: any loop.
 
 #include "src/api/messages/fleet.h"
 #include "src/node/peers/nodes.h"
@@ -37,6 +37,7 @@ class Agents {
 
   explicit Agents(Deps deps) : deps_(std::move(deps)) {}
 
+  /// Settled (admin::settle).
   net::Task<admin::Fleet> list() const;
   /// Checks that no agent would be left out when a rollout ends plaintext, if nothing else holds that rollout up.
   /// kConflict names such agents, and kUnavailable the nodes that did not list theirs.

@@ -19,7 +19,9 @@ net::Task<peers::Responses<T>> call_everybody(const peers::Nodes& nodes, api::Ca
 
 NodeAgents Fleet::local_agents() const {
   NodeAgents own{.just_started = uptime() < kHeartbeat};
-  for (const auto& agent : agents_.list()) own.agents[agent.name].insert(agent.address);
+  for (const admin::FleetAgent& agent : admin::settle(agents_.records()))
+    if (agent.state != admin::agent_state::kStopped)
+      (agent.is_absent() ? own.missing : own.agents)[agent.name].insert(agent.address);
   return own;
 }
 
@@ -29,6 +31,7 @@ net::Task<Roster> Fleet::list_agents() {
   for (NodeAgents& node : responses.values) {
     if (node.just_started) roster.is_complete = false;
     for (auto& [name, addresses] : node.agents) roster.agents[name].merge(addresses);
+    for (auto& [name, addresses] : node.missing) roster.missing[name].merge(addresses);
   }
   // A node that this one has never heard may have been running until this one started.
   for (const auto& [label, error] : responses.errors)
@@ -50,6 +53,7 @@ net::Task<bool> Fleet::complete_selection(Job job) {
     KR_CO_TRY(Targets matching, targets_of(roster, pattern));
     agents.merge(matching);
   }
+  job.missing = missing_among(roster, job.open_patterns);
   job.set_open_patterns({});
   KR_CO_CHECK(co_await jobs_.add_agents(std::move(job), std::move(agents)));
   co_return true;

@@ -45,6 +45,7 @@ struct Job {
   std::int64_t timeout_seconds = 0;
   std::uint64_t agent_count = 0;
   std::vector<std::string> open_patterns;  // of its Selection; it cannot succeed while there are any
+  std::vector<std::string> missing;        // of its Selection; they are no targets
   Summary summary;
 
   // Not in the job's row:
@@ -57,7 +58,7 @@ struct Job {
   void set_open_patterns(std::vector<std::string> patterns);
   void fields(this auto& s, auto each) {
     KR_ADDED(agent_count, by, created_ms, digest, id, image, include)
-    KR_SPARSE(open_patterns) KR_ADDED(platform, repository, summary, tag, timeout_seconds, unpack, warning)
+    KR_SPARSE(missing, open_patterns) KR_ADDED(platform, repository, summary, tag, timeout_seconds, unpack, warning)
   }
 };
 

@@ -57,7 +57,8 @@ api::PreheatJob describe(const Job& job) {
           .total_bytes = summary.total_bytes == 0 ? std::nullopt : std::optional(summary.total_bytes),
           .failures = summary.failures,
           .warning = api::unless_empty(job.warning),
-          .unpack = job.unpack};
+          .unpack = job.unpack,
+          .missing = job.missing};
 }
 
 /// A digest is not looked up here, so that a notification never waits for its sender's registry.
@@ -132,6 +133,7 @@ net::Task<Job> start_job(Service& service, const RequestHead& head, api::Preheat
   if (event && TagName::parse(event->tag)) job.tag = event->tag;
   job.unpack = request.unpack;
   job.set_open_patterns(std::move(selection.open_patterns));
+  job.missing = std::move(selection.missing);
   job.timeout_seconds = request.timeout_seconds;
   co_return co_await service.jobs->create(std::move(job), std::move(selection.agents));
 }

@@ -1,9 +1,11 @@
 #include "src/node/preheat/selection.h"
 
+#include <fmt/ranges.h>
 #include <fnmatch.h>
 
 #include <algorithm>
 
+#include "src/api/messages/fleet.h"
 #include "src/base/json_fields.h"
 #include "src/base/number.h"
 #include "src/core/digest.h"
@@ -14,10 +16,15 @@ namespace {
 
 constexpr std::size_t kPatternsMax = 100;
 constexpr std::size_t kOpenPatternsBytesMax = 2048;  // the job must fit in a setting
+constexpr std::size_t kMissingBytesMax = 600;
 constexpr std::size_t kTargetsMax = 50'000;
 
 bool is_pattern(const std::string& selector) {
   return selector == "all" || selector.ends_with('%') || selector.find_first_of("*?[") != std::string::npos;
+}
+
+bool matches(const std::string& pattern, const std::string& name) {
+  return pattern == "all" || pattern == "100%" || ::fnmatch(pattern.c_str(), name.c_str(), 0) == 0;
 }
 
 /// Ranks by hash, so that a larger share includes a smaller one.
@@ -42,7 +49,7 @@ Result<std::vector<std::string>> names_for(const AddressesByName& agents, const 
   if (selector.ends_with('%')) return share_of(agents, selector);
   std::vector<std::string> names;
   for (const auto& [name, addresses] : agents)
-    if (selector == "all" || ::fnmatch(selector.c_str(), name.c_str(), 0) == 0) names.push_back(name);
+    if (matches(selector, name)) names.push_back(name);
   return names;
 }
 
@@ -62,12 +69,28 @@ Result<Targets> targets_of(const Roster& roster, const std::string& selector) {
   return targets;
 }
 
+std::vector<std::string> missing_among(const Roster& roster, const std::vector<std::string>& selectors) {
+  std::vector<std::string> patterns, titles;
+  std::ranges::copy_if(selectors, std::back_inserter(patterns), is_pattern);
+  for (const auto& [name, addresses] : roster.missing) {
+    if (std::ranges::none_of(patterns, [&](const std::string& pattern) { return matches(pattern, name); })) continue;
+    const auto running = roster.agents.find(name);
+    for (const std::string& address : addresses)
+      if (running == roster.agents.end() || !running->second.contains(address))
+        titles.push_back(admin::AgentStatus{.name = name, .address = address}.title());
+  }
+  return admin::shorten_missing(std::move(titles), kMissingBytesMax);
+}
+
 Result<Selection> select_agents(const Roster& roster, const std::vector<std::string>& selectors) {
   if (static_cast<std::size_t>(std::ranges::count_if(selectors, is_pattern)) > kPatternsMax)
     return fail(Code::kInvalidArgument, "a job takes at most {} patterns", kPatternsMax);
-  Selection selection;
+  Selection selection{.missing = missing_among(roster, selectors)};
   for (const std::string& selector : selectors) {
     KR_TRY(Targets targets, targets_of(roster, selector));
+    if (const auto missing = targets.empty() ? missing_among(roster, {selector}) : std::vector<std::string>();
+        !missing.empty())
+      return fail(Code::kNotFound, "no running agent matches {}; missing: {}", selector, fmt::join(missing, ", "));
     if (targets.empty() && roster.is_complete) return fail(Code::kNotFound, "no running agent matches {}", selector);
     if (targets.empty()) return fail(Code::kNotFound, "no running agent matches {}; {}", selector, kIncompleteRoster);
     selection.agents.merge(targets);

@@ -15,15 +15,19 @@ inline constexpr std::string_view kIncompleteRoster =
 struct Roster {
   AddressesByName agents{};
   bool is_complete = true;
+  AddressesByName missing{};
 };
 
 struct Selection {
   Targets agents{};
   std::vector<std::string> open_patterns{};  // those that may match more agents, because the roster was incomplete
+  std::vector<std::string> missing{};        // see missing_among
 };
 
 /// kNotFound if a selector other than a name matches no agent.
 Result<Selection> select_agents(const Roster& roster, const std::vector<std::string>& selectors);
+/// The missing agents that the patterns or "all" would have selected, shortened to fit into a job.
+std::vector<std::string> missing_among(const Roster& roster, const std::vector<std::string>& selectors);
 /// The targets of one selector, which may be none.
 Result<Targets> targets_of(const Roster& roster, const std::string& selector);
 

@@ -62,6 +62,7 @@ net::Task<Whereabouts> find_digest(Context& context, api::ByDigest request) {
     if (responses[i] && std::ranges::count(responses[i]->digests, digest) > 0)
       found.agents.push_back(fleet.agents[i].title());
   }
+  for (const std::string& agent : fleet.missing()) found.unanswered.push_back(agent + ": missing");
   co_return found;
 }
 

@@ -1,8 +1,6 @@
 #pragma once
-// Which agents run: each says so twice a minute to one node, and when it stops. For `kraken status`, and to select
-// agents for preheat.
-//
-// In memory, of the node that was told: one that restarts hears of its agents within half a minute. Threads: any.
+// The agents that report to this node, twice a minute and when they stop, and those that did so within a day. Also
+// what they and this node have served in the last hour. In memory; inventory.h keeps it across restarts. Threads: any.
 
 #include <cstddef>
 #include <functional>
@@ -13,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "src/api/messages/agent_state.h"
 #include "src/api/messages/heartbeat.h"
 #include "src/base/clock.h"
 
@@ -23,21 +22,35 @@ struct RequestHead;
 
 namespace kraken::tracker {
 
+/// What a node remembers, as it stores it.
+struct Memory {
+  struct Minute {
+    double age_s = 0;
+    PullTotals totals{};
+    void fields(this auto& s, auto each) { KR_REQUIRED(age_s, totals) }
+  };
+  WallTime at{};  // all ages count from then
+  std::vector<admin::FleetAgent> agents{};
+  std::vector<Minute> minutes{};
+  double counted_s = 0;  // for this long, `minutes` lacks nothing
+  void fields(this auto& s, auto each) { KR_REQUIRED(at, agents, minutes, counted_s) }
+};
+
 class Agents {
  public:
-  static constexpr Duration kForgotten = std::chrono::seconds(90);  // one that was killed says nothing any more
-  static constexpr std::size_t kMost = 20'000;
+  static constexpr Duration kSilenceMax = std::chrono::seconds(90);  // three reports
+  static constexpr Duration kRemembered = std::chrono::hours(24);
+  static constexpr std::size_t kMost = 20'000;  // that run, and as many again that are missing or stopped
   static constexpr std::size_t kNameBytes = 255;
   static constexpr std::size_t kProblemBytes = 500;  // what is beyond is cut off
 
-  struct Agent {
-    std::string name;
-    std::string address;
-    std::string problem;                          // empty: none
-    Duration heard{};                             // since then
-    std::uint16_t port = 0;                       // 0: it did not say
-    std::shared_ptr<const AgentHealth> health{};  // null: it did not say
-    std::string identity{};                       // the label in its certificate
+  struct Running {
+    admin::FleetAgent agent;
+    std::shared_ptr<const AgentHealth> health;  // null: it did not say
+  };
+  struct Hour {
+    PullTotals totals;
+    Duration counted;  // for this long, nothing is lacking
   };
 
   explicit Agents(const Clock& clock = system_clock()) : clock_(clock) {}
@@ -45,22 +58,54 @@ class Agents {
   /// kInvalidArgument for what no agent says; kOverloaded with kMost of them.
   /// Returns the version of the policy that the agent enforces.
   Result<std::string> hear(const api::Heartbeat& report, std::string identity = {}, const std::string& self = {});
-  /// By name and address.
-  std::vector<Agent> list() const;
-  /// Includes agents that stopped without saying so.
+
+  /// Those that this process has heard within kSilenceMax, by name and address.
+  std::vector<Running> list() const;
+  /// Every agent that this node remembers. Other nodes may know better; see admin::settle.
+  std::vector<admin::FleetAgent> records() const;
+  /// How many are neither missing nor stopped.
   std::size_t size() const;
+  /// Whether missing or stopped agents may have been forgotten early, to keep within kMost.
+  bool is_full() const;
+  /// Grows with each change other than a routine report.
+  std::uint64_t revision() const;
+
+  /// Forgets these, except those that were heard after `as_of`, and all that are older than kRemembered.
+  void forget(const std::vector<admin::FleetAgent>& outdated, MonotonicTime as_of);
+  /// Marks those as missing that have been silent for kSilenceMax of this process's life, and returns them.
+  std::vector<admin::FleetAgent> mark_missing();
+
+  /// `counters` gives what this process has counted itself since its start.
+  Hour last_hour(const std::function<PullTotals()>& counters);
+
+  Memory memory() const;
+  /// REQUIRES: no agent has been heard yet.
+  void restore(Memory memory);
 
  private:
   struct Told {
-    std::string problem;
+    admin::FleetAgent agent{};
     MonotonicTime at{};
-    std::uint16_t port = 0;
     std::shared_ptr<const AgentHealth> health{};
-    std::string identity{};
+    bool is_running = false;     // this process has heard it, and it is not absent
+    bool tells_pulled = false;  // otherwise its own last hour counts
   };
+  using Key = std::pair<std::string, std::string>;  // name and address
+  using Table = std::map<Key, Told>;
+
+  // REQUIRES: the mutex is held.
+  void hear_farewell(const Key& key, const api::Heartbeat& report, const std::string& self, MonotonicTime now);
+  void count_pulled(const api::Heartbeat& report, MonotonicTime now);
+  std::vector<admin::FleetAgent> move_silent(MonotonicTime now);
+  void add_absent(const Key& key, Told told, std::string_view state);
+
   const Clock& clock_;
-  mutable std::mutex mutex_;                                    // of the map
-  std::map<std::pair<std::string, std::string>, Told> agents_;  // by name and address
+  const MonotonicTime started_ = clock_.monotonic();
+  mutable std::mutex mutex_;  // guards the rest
+  Table present_, absent_;
+  std::uint64_t revision_ = 0;
+  LastHour hour_;
+  MonotonicTime counted_since_ = started_;
 };
 
 /// What a node has to tell its agents.

@@ -1,6 +1,7 @@
 """The web console in Chromium, on one production cluster. With --update, screenshots go to BUILD/screenshots."""
 
 import json
+import re
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -147,7 +148,7 @@ def test_the_port_for_clients_serves_tags_but_no_administration(site):
 
     assert [send(user, "PUT", f"/catalog/tag/{APP}:moved?to=v2.2.0").status for user in ("bob", "alice")] == [403, 200]
     assert site.run("tag", "rm", f"{APP}:moved", "--host", f"{site.nodes[0].host}:5000").returncode == 0
-    assert {send("admin", "GET", target).status for target in ("/status", "/jobs", "/rights/revocations", "/console/agents")} == {404}
+    assert {send("admin", "GET", target).status for target in ("/status", "/jobs", "/rights/revocations", "/agents")} == {404}
     assert [send(user, "GET", "/rights").status for user in ("bob", "admin")] == [403, 200], "team administrators use this port"
     assert send("admin", "PUT", "/rights/users?name=carol").status == 404
     assert send("admin", "GET", "/console/session").json()["admin"] is False
@@ -318,25 +319,60 @@ def test_the_access_page_shows_each_viewer_their_part(site, browser):
         assert team.errors() == []
 
 
-def test_agents_are_searched_on_all_nodes(site, browser):
-    browser.open("agents")
-    browser.expect_rows([agent.name for agent in site.agents])
-    browser.expect(site.agents[0].name, get(site, "/console/session").json()["version"].split()[0], within="tr")
+def test_the_agents_page_shows_what_the_command_lists(site, browser):
+    def expect_listing(*options):
+        def agree():
+            agents = json.loads(site.run("agents", "--limit", "50", "-o", "json", *options).stdout)["agents"]
+            shown = zip(browser.texts("[data-label=Agent] strong"), browser.texts("[data-label=State] .badge"), strict=False)
+            return agents and [(name, state.lower()) for name, state in shown] == [(agent["name"], agent["state"]) for agent in agents]
+
+        browser.wait(agree, f"the page agrees with `kraken agents {' '.join(options)}`")
 
     def report(**fields):
-        for number in range(120):
-            body = {"name": f"worker-{number:03}", "address": f"{site.subnet.prefix}.99", "problem": "disk full" if number == 110 else "", **fields}
-            assert request("POST", site.nodes[1].host, 15003, "/agents", json.dumps(body), tls=site.admin, keep_alive=True).status == 200
+        traffic = {kind: {"ok": 0, "failed": 0} for kind in ("pulls", "pushes", "peers")}
+        for number in range(130):
+            body = {
+                "name": f"worker-{number:03}",
+                "address": f"{site.subnet.prefix}.{100 + number}",
+                "problem": "the cache's disk is full; free some space, or lower `store.reserve`. " * 4 if number == 110 else "",
+                "health": {"uptime_s": 1, "traffic": traffic, "version": "0.5.0" if number in (120, 125) else "0.6.0", "zone": "eu-west-1a", "cache_bytes": number << 30},
+            }
+            assert request("POST", site.nodes[1].host, 15003, "/agents", json.dumps(body | fields), tls=site.admin, keep_alive=True).status == 200
 
     report()
     try:
-        browser.search("Worker")
-        browser.expect("the other 20")
-        browser.expect("worker-110", "disk full", "origin1", within="tr:first-child")
-        browser.search("r-119")
-        browser.expect_rows(["worker-119"])
+        browser.open("agents")
+        browser.expect("1 to 50 of 133 agents", "Problem (1)", "Ready (132)")
+        browser.expect("worker-110", "disk is full", "origin1", within="tr:first-child")
+        expect_listing()
+        lines = "return [...document.querySelectorAll('[data-label=Agent] :is(strong, .muted)')].map(cell => cell.offsetHeight < 30)"
+        assert browser.run(lines) == [True] * 100, "a long problem makes no name or address wrap"
+        browser.audit("agents-fleet")
+        browser.press("Next")
+        expect_listing("--offset", "50")
+        browser.press("Largest cache")
+        expect_listing("--sort", "cache")
+        browser.press("0.5.0 (2)")
+        expect_listing("--sort", "cache", "--version", "0.5.0")
+        browser.search("R-120")
+        expect_listing("worker-120")
     finally:
         report(leaves=True)
+    browser.expect("worker-120", "Stopped", within="tr")
+
+
+def test_the_overview_shows_the_savings_of_status(site, browser):
+    site.nodes[0].pull_blob(APP, site.nodes[0].push_blob(APP, random_bytes(1 << 20, "savings")))
+
+    def agree():
+        status = site.run("status").stdout
+        received, shares = re.search(r"hosts received (.*?): (.*)", status).groups()
+        (shown,) = browser.texts(card("Last hour")) or [""]
+        return f"hosts received {received}." in shown and re.findall(r"\d+%", shown) == re.findall(r"\d+%", shares)
+
+    browser.open("overview")
+    browser.wait(agree, "the page agrees with `kraken status`")
+    browser.expect("These figures are complete only for the last", within=card("Last hour"))
 
 
 def test_preheat_progress(site, browser):

@@ -1,5 +1,6 @@
 #include "src/node/blobs/backends/backend_ranges.h"
 
+#include "src/node/blobs/counters.h"
 #include "src/node/blobs/receiving/ingest.h"
 
 namespace kraken::blobs {
@@ -33,6 +34,7 @@ net::Task<BackendRanges::Content> BackendRanges::find_or_download(Range range) {
   const auto content = std::make_shared<std::string>(length, '\0');
   KR_CO_TRY(const std::size_t bytes,
             co_await fill(*content, [&object](std::span<char> into) { return object->read(into); }));
+  counters().refreshed_bytes.add(static_cast<double>(bytes));
   if (bytes != length) co_return fail(Code::kClosed, "the backend sent {} of {} bytes", bytes, length);
 
   const std::scoped_lock lock(mutex_);

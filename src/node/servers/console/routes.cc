@@ -7,7 +7,6 @@
 #include "src/api/binder.h"
 #include "src/base/build_info.h"
 #include "src/node/peers/nodes.h"
-#include "src/node/servers/console/agents.h"
 #include "src/node/servers/console/files.h"
 #include "src/node/servers/console/image.h"
 
@@ -78,12 +77,6 @@ net::Task<void> reply_merged(Exchange& exchange, const admin::StatusDeps& cluste
   co_return co_await api::reply(exchange, merged);
 }
 
-net::Task<void> get_agents(const Deps& deps, Exchange& exchange) {
-  const std::string search = exchange.request().query("search").value_or("");
-  return reply_merged(exchange, deps.status, find_agents(admin::agents_seen(deps.status), deps.status.self, search),
-                      merge_agents);
-}
-
 net::Task<void> get_rates(const Deps& deps, Exchange& exchange) {
   return reply_merged(exchange, deps.status, deps.rates->samples(), merge_rates);
 }
@@ -98,7 +91,6 @@ void add_routes(http::Router& router, Deps deps) {
   const api::Binder serve(router, std::move(deps));
   serve(api::kConsole.session, get_session);
   serve(api::kConsole.image, get_image);
-  serve(api::kConsole.agents, get_agents);
   serve(api::kConsole.rates, get_rates);
 }
 

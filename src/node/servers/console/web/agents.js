@@ -1,27 +1,62 @@
-// The agents that report to any node, and preheat jobs.
+// What `kraken agents` lists, and preheat jobs. The node filters, counts, sorts and pages.
 
 import {get, latestOnly, poll, rememberQuery} from "./api.js";
 import {html, render} from "./dom.js";
-import {bytes, count, duration, plural, podNames} from "./format.js";
-import {badge, bar, card, empty, footnote, heading, prose, searchBox, strong, table, time} from "./widgets.js";
+import {bytes, capitalize, count, duration, plural, podNames} from "./format.js";
+import {badge, bar, card, empty, heading, link, muted, prose, searchBox, strong, table, time} from "./widgets.js";
+
+const PAGE_SIZE = 50;
+const TONES = {problem: "warn", unknown: "warn", missing: "bad", ready: "good", stopped: undefined};
+const ORDERS = {state: "State", name: "Name", version: "Version", zone: "Zone", cache: "Largest cache", report: "Oldest report"};
+
+const nowrap = content => content && html("span", {class: "nowrap"}, content);
+const ago = seconds => (Number.isFinite(seconds) ? nowrap(`${duration(seconds)} ago`) : null);
 
 const COLUMNS = {
-  Agent: agent => strong(agent.name),
-  Address: agent => agent.address,
-  State: agent => (agent.problem ? [badge("Problem", "warn"), prose(agent.problem)] : badge("Ready", "good")),
-  Version: agent => agent.version,
-  Zone: agent => agent.zone || null,
-  Cache: agent => bytes(agent.cache_bytes),
-  "Last pull": agent => (agent.last_pull_seconds === undefined ? null : `${duration(agent.last_pull_seconds)} ago`),
-  "Reports to": agent => agent.node,
-  "Last report": agent => `${duration(agent.heard_seconds)} ago`,
+  Agent: agent => [strong(agent.name), html("div", {class: "muted nowrap"}, agent.address)],
+  State: agent => [nowrap(badge(capitalize(agent.state), TONES[agent.state])), agent.problem && prose(agent.problem)],
+  Version: agent => nowrap(agent.version),
+  Zone: agent => nowrap(agent.zone),
+  Cache: agent => nowrap(bytes(agent.cache_bytes)),
+  "Last pull": agent => ago(agent.heard_s + agent.last_pull_s),
+  "Reports to": agent => nowrap(agent.node),
+  "Last report": agent => ago(agent.heard_s),
 };
+
+/** Links that set one parameter of the query. `choices` are pairs of a value and its text. */
+function choose(title, name, choices, query) {
+  return html("nav", {class: "toolbar views choices", "aria-label": title}, muted(title), choices.map(([value, text]) => {
+    const choice = link("agents", {...query, offset: "", [name]: value}, text);
+    if ((query[name] ?? "") === value) choice.setAttribute("aria-current", "true");
+    return choice;
+  }));
+}
+
+function filters({states, versions}, query) {
+  const counted = (counts, names, text) =>
+    [["", "All"], ...names.filter(name => counts[name]).map(name => [name, `${text(name)} (${count(counts[name])})`])];
+  return [
+    choose("State", "state", counted(states, Object.keys(TONES), capitalize), query),
+    choose("Version", "version", counted(versions, Object.keys(versions), String), query),
+    choose("Sort by", "sort", Object.entries(ORDERS).map(([order, text]) => [order === "state" ? "" : order, text]), query),
+  ];
+}
+
+function pager({agents, total}, query) {
+  const offset = Number(query.offset ?? 0);
+  const end = offset + agents.length;
+  return html("div", {class: "toolbar pager"},
+    muted(agents.length > 0 && agents.length < total && `${count(offset + 1)} to ${count(end)} of `, plural(total, "agent")),
+    offset > 0 && link("agents", {...query, offset: Math.max(0, offset - PAGE_SIZE)}, "Previous"),
+    end < total && link("agents", {...query, offset: end}, "Next"));
+}
 
 const PREHEATS_SHOWN = 20;
 const PREHEAT_COLUMNS = {
   Image: job => strong(podNames(job.image)),
   State: job => badge(job.state, {SUCCESS: "good", FAIL: "bad"}[job.state]),
-  Targets: job => [`${job.done} of ${job.of}`, job.failed > 0 && `, ${job.failed} failed`],
+  Targets: job => [`${job.done} of ${job.of}`, job.failed > 0 && `, ${job.failed} failed`,
+    job.missing?.length > 0 && html("div", {class: "muted"}, prose(`Missing: ${job.missing.join(", ")}`))],
   Fetched: job => bar(job.done_bytes, job.total_bytes, bytes(job.done_bytes)),
   Started: job => time(job.created),
 };
@@ -37,23 +72,27 @@ export async function showAgents({root, query, signal}) {
   const preheats = html("div", {}, empty("Loading…"));
   const nextSignal = latestOnly(signal);
 
-  function watch(search) {
-    rememberQuery({search});
+  function watch(wanted) {
+    rememberQuery(wanted);
     const current = nextSignal();
     poll(current, 5, async () => {
-      const {agents, omitted, errors} = await get("/console/agents", {search}, current);
+      const found = await get("/agents", {...wanted, limit: PAGE_SIZE}, current);
+      const isFiltered = ["search", "state", "version", "zone", "offset"].some(name => wanted[name]);
       render(list,
-        errors.map(error => html("p", {class: "notice warn"}, `The list may be incomplete: ${error}`)),
-        table(agents, COLUMNS, search ? "No agent matches." : "No agent has reported in the last 90 seconds."),
-        footnote(plural(agents.length, "agent"), omitted > 0 && `. Use the search to find the other ${count(omitted)}.`));
+        found.unanswered.map(error => html("p", {class: "notice warn"}, `The list may be incomplete: ${error}`)),
+        found.is_full && html("p", {class: "notice warn"},
+          "A node has reached its limit of missing and stopped agents, and forgets the oldest."),
+        filters(found, wanted),
+        table(found.agents, COLUMNS, isFiltered ? "No agent matches." : "No agent has reported in the last day."),
+        pager(found, wanted));
       const jobs = await preheatTable(current);
       if (!current.aborted) render(preheats, jobs);
     });
   }
 
   root.append(
-    heading("Agents", "Agents report every 30 seconds. Those with a problem are listed first."),
-    card(null, searchBox("Search by name or address", query.search, watch), list),
+    heading("Agents", "Agents report every 30 seconds. Missing and stopped ones are listed for a day."),
+    card(null, searchBox("Search by name or address", query.search, search => watch({...query, search, offset: ""})), list),
     card("Recent preheats", preheats));
-  watch(query.search);
+  watch(query);
 }

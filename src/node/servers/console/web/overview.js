@@ -32,24 +32,31 @@ function healthCard({health, problems, next}) {
       problem.next && command(problem.next))));
 }
 
-function tiles({nodes, summary, backup}) {
+function tiles({nodes, summary, backup, agent_states: agents = {}}) {
   const led = summary.total - summary.without_leader.length;
   const stored = nodes.map(node => node.disk?.blobs?.used_bytes).filter(Number.isFinite);
   return html("div", {class: "tiles"},
     tile("Nodes ready", `${sum(nodes, node => node.ready)} of ${nodes.length}`,
       `${led} of ${summary.total} shards have a leader`),
-    tile("Agents", count(sum(nodes, node => node.agents_known)), link("swarms", {}, "Watch transfers")),
+    tile("Agents ready", count(agents.ready ?? 0), link("agents", {},
+      Object.entries(agents).filter(([state]) => state !== "ready").map(([state, n]) => `${count(n)} ${state}`).join(", ") || "List them")),
     tile("Blobs on disk", stored.length ? bytes(sum(stored, Number)) : NONE, `on ${plural(stored.length, "node")}`),
     tile("Last backup", backup?.last_success_at ? time(backup.last_success_at) : "None",
       backup?.next_at ? ["next ", time(backup.next_at)] : "not scheduled"));
 }
 
-function lastHour({last_hour: hour}) {
-  return hour && html("div", {class: "tiles"},
-    tile("Served in the last hour", count(hour.served), `requests; ${count(hour.failed)} failed, ${count(hour.passed_on)} passed on`),
-    tile("From peers", bytes(hour.peer_bytes), "to agents"),
-    tile("From nodes", bytes(hour.node_bytes), "to agents"),
-    tile("From upstreams", bytes(hour.upstream_bytes), "and other backends, to nodes"));
+function lastHour({last_hour: hour, savings}) {
+  const share = (title, part) => tile(title, bytes(part),
+    savings.received_bytes > 0 && `${Math.round((100 * part) / savings.received_bytes)}% of what hosts received`);
+  return html("section", {class: "stack", "aria-label": "Last hour"},
+    html("p", {}, strong(`In the last hour, hosts received ${bytes(savings.received_bytes)}. `),
+      savings.spared_bytes !== null &&
+        `Upstreams sent ${bytes(hour.upstream_bytes)} and were spared ${bytes(savings.spared_bytes)}. `,
+      muted(`Agents served ${plural(hour.served, "request")}, failed ${count(hour.failed)} and passed on ${count(hour.passed_on)}. `,
+        savings.partial && `These figures are ${savings.partial}.`)),
+    html("div", {class: "tiles"},
+      share("From their caches", savings.cache_bytes), share("From peers", savings.peer_bytes),
+      share("From nodes", savings.node_bytes), share("From upstreams", savings.upstream_bytes)));
 }
 
 function charts({interval_seconds: interval, series, errors}) {

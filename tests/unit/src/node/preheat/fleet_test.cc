@@ -76,6 +76,21 @@ TEST_F(PreheatFleet, AJobGetsTheAgentsOfANodeThatHasJustGoneDown) {
   EXPECT_EQ(completed.warning, "");
 }
 
+TEST_F(PreheatFleet, APatternNamesTheMissingAgentsButDoesNotWaitForThem) {
+  ASSERT_TRUE(own_agents_.hear({.name = "web-1", .address = "127.0.0.1"}));  // It has turned to node "a".
+  ASSERT_TRUE(own_agents_.hear({.name = "web-2", .address = "127.0.0.2"}));
+  ASSERT_TRUE(own_agents_.hear({.name = "db-1", .address = "127.0.0.3"}));
+  ASSERT_TRUE(own_agents_.hear({.name = "web-4", .address = "127.0.0.4", .leaves = true}));
+  clock_.advance(1h);
+  own_agents_.mark_missing();
+  const Job job = start("web-*");
+  EXPECT_EQ(*job.agents, Targets{"web-1"});
+  EXPECT_EQ(job.missing, std::vector<std::string>{"web-2 (127.0.0.2)"});
+  EXPECT_EQ(run(fleet_.select({"all"})).value().missing.size(), 2U);
+  EXPECT_TRUE(run(fleet_.select({"50%", "web-1"})).value().missing.empty());
+  EXPECT_TRUE(run(fleet_.select({"db-*"})).error().detail.ends_with("missing: db-1 (127.0.0.3)"));
+}
+
 TEST_F(PreheatFleet, ANodeThatIsDownForLongHoldsNothingUp) {
   clock_.advance(1h);
   nodes_.bodies.erase("b");

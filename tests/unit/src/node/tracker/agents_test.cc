@@ -21,7 +21,7 @@ Result<std::string> hear_text(Agents& agents, std::string_view body) {
 
 std::vector<std::string> names(const Agents& agents) {
   std::vector<std::string> out;
-  for (const Agents::Agent& agent : agents.list())
+  for (const auto& [agent, health] : agents.list())
     out.push_back(agent.name + " " + agent.address + " " + agent.problem);
   return out;
 }
@@ -37,11 +37,11 @@ TEST(Agents, AreListedByNameUntilTheyLeave) {
   EXPECT_THAT(names(agents), ElementsAre("vm-1 10.0.0.1 ", "vm-1 10.0.0.9 "));
 }
 
-TEST(Agents, AreForgottenWhenTheySayNothingMore) {
+TEST(Agents, AreNotRunningWhenTheySayNothingMore) {
   kraken::test::SteppedClock clock;
   Agents agents(clock);
   ASSERT_TRUE(hear_text(agents, R"({"name": "a", "address": "x"})"));
-  clock.advance(Agents::kForgotten);
+  clock.advance(Agents::kSilenceMax);
   ASSERT_TRUE(hear_text(agents, R"({"name": "b", "address": "x"})"));
   EXPECT_THAT(names(agents), ElementsAre("a x ", "b x "));
   clock.advance(std::chrono::seconds(1));
@@ -69,8 +69,30 @@ TEST(Agents, AreBounded) {
   for (std::size_t i = 0; i < Agents::kMost; ++i) ASSERT_TRUE(hear(i));
   EXPECT_EQ(Code::kOverloaded, hear(Agents::kMost).error().code);
   EXPECT_TRUE(hear(0)) << "one that is listed stays";
-  clock.advance(Agents::kForgotten + std::chrono::seconds(1));
+  clock.advance(Agents::kSilenceMax + std::chrono::seconds(1));
   EXPECT_TRUE(hear(Agents::kMost)) << "those that are gone make room";
+}
+
+TEST(Agents, ForgetStoppedOnesFirstAtTheLimit) {
+  kraken::test::SteppedClock clock;
+  Agents agents(clock);
+  ASSERT_TRUE(agents.hear({.name = "dead", .address = "x"}));
+  clock.advance(Agents::kSilenceMax + std::chrono::seconds(1));
+  ASSERT_EQ(agents.mark_missing().size(), 1U);
+  EXPECT_FALSE(agents.is_full());
+  for (std::size_t i = 0; i < Agents::kMost + 100; ++i) {
+    clock.advance(std::chrono::milliseconds(1));
+    ASSERT_TRUE(agents.hear({.name = std::to_string(i), .address = "x", .leaves = true}));
+  }
+  const auto records = agents.records();
+  const auto count = [&](const std::string& name) {
+    return std::ranges::count(records, name, &admin::FleetAgent::name);
+  };
+  EXPECT_LE(records.size(), Agents::kMost);
+  EXPECT_TRUE(agents.is_full());
+  EXPECT_EQ(count("dead"), 1);
+  EXPECT_EQ(count("0"), 0);
+  EXPECT_EQ(count(std::to_string(Agents::kMost)), 1);
 }
 
 }  // namespace

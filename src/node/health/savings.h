@@ -1,0 +1,11 @@
+#pragma once
+// Where the last hour's bytes came from, and what that spared the upstreams. Threads: pure.
+
+#include "src/api/messages/status.h"
+
+namespace kraken::admin {
+
+/// REQUIRES: `last_hour` and `backends` are added up.
+Savings savings_of(const ClusterStatus& status);
+
+}  // namespace kraken::admin
