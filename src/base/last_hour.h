@@ -20,7 +20,7 @@ struct PullTotals {
   std::uint64_t upstream_bytes = 0, direct_bytes = 0;
   void fields(this auto& s, auto each) {
     KR_REQUIRED(served, failed, passed_on, peer_bytes, node_bytes, upstream_bytes)
-    KR_SPARSE(served_bytes, direct_bytes);
+    KR_SPARSE(served_bytes, direct_bytes)
   }
 
   /// Applies `operation` to each pair of members.
