@@ -10,8 +10,6 @@
 namespace kraken::config {
 namespace {
 
-constexpr std::size_t kEndpointsMax = 16;
-
 Result<> check_endpoint_name(const std::string& name) {
   if (name.contains('\n')) return fail(Code::kInvalidArgument, "must be a single line");
   return {};
@@ -73,12 +71,18 @@ Fields fields(NotifiedEndpoint& endpoint) {
   };
 }
 
-Binding binding_of(std::vector<NotifiedEndpoint>& endpoints) {
+Binding binding_of(std::vector<NotifiedEndpoint>& endpoints, std::uint64_t count_max) {
   return as::entries(endpoints, {.name = "webhook_endpoint",
                                  .subject = "an endpoint",
                                  .declare = fields,
                                  .check = check_endpoint,
-                                 .count_max = kEndpointsMax});
+                                 .count_max = count_max});
+}
+
+std::string without_secrets(std::string url) {
+  const std::size_t host = url.find("//") + 2, path = url.find_first_of("/?#", host);
+  if (path != url.npos && url.substr(path) != "/") url.replace(path, url.npos, "/***");
+  return url;
 }
 
 }  // namespace kraken::config

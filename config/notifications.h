@@ -29,6 +29,9 @@ struct NotifiedEndpoint {
 };
 
 Fields fields(NotifiedEndpoint& endpoint);
-Binding binding_of(std::vector<NotifiedEndpoint>& endpoints);
+Binding binding_of(std::vector<NotifiedEndpoint>& endpoints, std::uint64_t count_max = 16);
+
+/// Replaces the path and the query with "/***". Services such as Slack and Jenkins put a webhook's token there.
+std::string without_secrets(std::string url);
 
 }  // namespace kraken::config

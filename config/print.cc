@@ -19,13 +19,6 @@ Tree printed_tree(const C& config, const std::vector<Option<C>>& options) {
   return tree;
 }
 
-/// Services such as Slack and Jenkins put a webhook's token in its path or query.
-std::string without_secrets(std::string url) {
-  const std::size_t host = url.find("//") + 2, path = url.find_first_of("/?#", host);
-  if (path != url.npos && url.substr(path) != "/") url.replace(path, url.npos, "/***");
-  return url;
-}
-
 }  // namespace
 
 std::string print(const NodeConfig& config) {

@@ -269,9 +269,9 @@ void Metadata::copy_lost(metadata::ShardId shard, const Digest& digest) {
 
 void Metadata::restored(metadata::ShardId shard, const kv::View& view) {
   peer_feed->restored(shard, view);
-  if (shard == group::kSystemShard) settings.changed("");
+  if (shard == group::kSystemShard) settings.changed({""});
 }
 
-void Metadata::setting_changed(std::string_view name) { settings.changed(name); }
+void Metadata::settings_changed(const std::vector<std::string>& names) { settings.changed(names); }
 
 }  // namespace kraken::node

@@ -100,7 +100,7 @@ class Metadata final : private metadata::state::Observer, private metadata::Clus
   void peers_changed(metadata::ShardId shard, std::span<const metadata::state::NamedPeer> peers, Duration now) override;
   void tasks_added(metadata::ShardId shard) override;
   void copy_lost(metadata::ShardId shard, const Digest& digest) override;
-  void setting_changed(std::string_view name) override;
+  void settings_changed(const std::vector<std::string>& names) override;
   void restored(metadata::ShardId shard, const kv::View& view) override;
 
   Runtime& runtime_;

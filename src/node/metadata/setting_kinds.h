@@ -81,7 +81,7 @@ struct SettingKind {
   static Result<T> value_of(const Setting& setting) { return from_setting(setting.text, std::type_identity<T>()); }
 };
 
-// Nodes follow the kinds below each of these prefixes together.
+// Nodes follow all kinds below each of these prefixes.
 inline constexpr std::string_view kRightsPrefix = "access/", kPolicyPrefix = "policy/", kPreheatPrefix = "preheat/";
 
 inline constexpr state::RequiredText kByOperator = "When an operator removes it",
@@ -180,6 +180,42 @@ inline constexpr SettingKind<tasks::StoredRetention> kRetentionRules{
     .about = "`PATTERN`: a JSON `StoredRetention` (`src/api/messages/retention.h`)",
     .backup = kSaved,
     .ends = kByOperator};
+
+// Only documents write the following kinds (src/node/policy).
+inline constexpr state::RequiredText kWithEntry = "When its document no longer has it";
+inline constexpr SettingKind<> kDocuments{.prefix = "policy/document/",
+                                          .about = "`NAME`: who last applied it. Each change of its entries rewrites it",
+                                          .backup = kSaved,
+                                          .ends = "With the document's last entry"};
+inline constexpr SettingKind<> kProtections{.prefix = "policy/protect/",
+                                            .about = "`PATTERN TAGS`: what is refused, separated by commas",
+                                            .backup = kSaved,
+                                            .ends = kWithEntry};
+inline constexpr SettingKind<> kWebhookHosts{
+    .prefix = "policy/webhook-host/", .about = "`HOST[:PORT]`: empty", .backup = kSaved, .ends = kWithEntry};
+inline constexpr SettingKind<> kWebhooks{.prefix = "policy/webhook/",
+                                         .about = "`DOCUMENT NAME`: its YAML, with `***` for each secret",
+                                         .backup = kSaved,
+                                         .ends = kWithEntry};
+inline constexpr SettingKind<> kMirrors{.prefix = "policy/mirror/",
+                                        .about = "`HOST`: its YAML, with `***` for each secret",
+                                        .backup = kSaved,
+                                        .ends = kWithEntry};
+inline constexpr SettingKind<> kRemotes{.prefix = "policy/remote/",
+                                        .about = "`NAME`: its YAML, with `***` for each secret",
+                                        .backup = kSaved,
+                                        .ends = kWithEntry};
+inline constexpr SettingKind<> kSecrets{
+    .prefix = "policy/secret/",
+    .about = "The name of a webhook's, mirror's or remote's setting: a JSON `Secrets` (`src/api/messages/policy.h`)",
+    .backup = state::not_saved("A restore names the documents that must be applied again"),
+    .ends = "With that setting"};
+inline constexpr SettingKind<std::uint64_t> kReviews{
+    .prefix = "policy/review/",
+    .about = "`PATTERN`: when a retention or protection rule last ended there, in Unix milliseconds",
+    .backup = kSaved,
+    .ends = "After a day, during which scheduled retention skips those repositories"};
+
 inline constexpr SettingKind<> kPins{
     .prefix = "cache/pins/", .about = "`IMAGE`: empty", .backup = kSaved, .ends = kByOperator};
 
@@ -244,7 +280,8 @@ constexpr void for_each_setting_kind(auto each) {
       kUsers, kGroupMembers, kRules, kOnlyRules, kRevokedKeys, kRevokedNames, kRevocationEnds, kClosed, kAgentNames,
       kJoinTokens, kRobots, kDisabledSubjects, kQuotas, kBlocks, kLoginsEnded, kHadTeams, kCachedFrom, kRetentionRules,
       kPins, kDefaultCacheExpiry, kDeletionPaused, kPullsNotedSince, kBackupState, kSurveyedBackends, kPreheatJobs,
-      kPreheatAgents, kJobRuns, kJobCancels, kJobSchedules);
+      kPreheatAgents, kJobRuns, kJobCancels, kJobSchedules, kDocuments, kProtections, kWebhookHosts, kWebhooks,
+      kMirrors, kRemotes, kSecrets, kReviews);
 }
 
 /// Whether a declared kind has this name.

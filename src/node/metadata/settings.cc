@@ -25,9 +25,19 @@ net::Task<Setting> get_setting(Client& client, std::string name, Read read) {
   co_return Setting{std::move(name), std::move(row.value), row.revision};
 }
 
-net::Task<bool> put_setting(Client& client, state::PutSetting command) {
-  if (command.value && !is_declared_setting(command.name))
-    co_return fail(Code::kInternal, "setting {} is of no declared kind", command.name);
+Result<> check_declared(const state::PutSetting& change) {
+  if (!change.value || is_declared_setting(change.name)) return {};
+  return fail(Code::kInternal, "setting {} is of no declared kind", change.name);
+}
+
+Result<> check_declared(const state::PutSettings& command) {
+  for (const state::PutSetting& change : command.changes) KR_CHECK(check_declared(change));
+  return {};
+}
+
+template <class Command>
+net::Task<bool> put_setting(Client& client, Command command) {
+  KR_CO_CHECK(check_declared(command));
   KR_CO_TRY(const state::Outcome outcome, co_await client.propose(command));
   if (outcome.refusal == state::Refusal::kRevision) co_return false;
   if (!outcome.done()) co_return fail(Code::kInvalidArgument, "{}", outcome.detail);
@@ -64,7 +74,14 @@ net::Task<bool> Settings::erase(std::string name, Revision revision) const {
 }
 
 net::Task<bool> Settings::put_text(std::string name, std::optional<std::string> text, Revision revision) const {
-  return put_setting(client_, {std::move(name), std::move(text), revision});
+  return put_setting(client_, state::PutSetting{std::move(name), std::move(text), revision});
+}
+
+net::Task<bool> Settings::put_all(std::vector<SettingChange> changes) const {
+  state::PutSettings command;
+  for (SettingChange& one : changes)
+    command.changes.push_back({std::move(one.name), std::move(one.text), one.revision});
+  return put_setting(client_, std::move(command));
 }
 
 net::Task<> Settings::update_text(std::string name, Change<std::string> change, Code busy) const {

@@ -14,6 +14,12 @@ namespace kraken::metadata {
 
 class Client;
 
+struct SettingChange {
+  std::string name;
+  std::optional<std::string> text{};        // none removes the setting
+  std::optional<std::uint64_t> revision{};  // see Settings::Revision
+};
+
 class Settings {
  public:
   /// A write with one changes nothing, and gives false, unless the setting has that revision. 0: it does not exist.
@@ -51,6 +57,9 @@ class Settings {
     };
     return update_text(std::move(name), std::move(as_text), busy);
   }
+
+  /// Makes all of the changes in one log entry, or none. Needs a finished upgrade.
+  net::Task<bool> put_all(std::vector<SettingChange> changes) const;
 
   // For callers that do not know the kind. Writing a setting of no declared kind fails.
   net::Task<bool> put_text(std::string name, std::optional<std::string> text, Revision revision = {}) const;

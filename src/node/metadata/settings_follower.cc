@@ -14,28 +14,28 @@ namespace {
 
 /// A followed prefix is read again after this time even if nothing seems to have changed.
 constexpr Duration kRereadAfter = 5min;
+constexpr int kRoundsMax = 10;
 
 }  // namespace
 
-void SettingsFollower::changed(std::string_view prefix) {
+void SettingsFollower::changed(const std::vector<std::string>& prefixes) {
   constexpr std::size_t kStaleMax = 1000;
   const std::scoped_lock lock(mutex_);
-  for (auto& [whole, followed] : followed_) {
-    if (whole.starts_with(prefix) || (prefix.starts_with(whole) && followed.stale.size() == kStaleMax)) {
-      followed.stale = {whole};
-    } else if (!prefix.starts_with(whole)) {
-      continue;
-    } else if (!followed.stale.contains(whole)) {
-      followed.stale.emplace(prefix);
-    }
-    followed.changed.notify();
+  for (auto& [first, followed] : followed_) {
+    for (const std::string& whole : followed.prefixes)
+      for (const std::string& prefix : prefixes) {
+        if (whole.starts_with(prefix)) followed.stale.insert(whole);
+        if (prefix.starts_with(whole) && !followed.stale.contains(whole)) followed.stale.insert(prefix);
+      }
+    if (followed.stale.size() > kStaleMax) followed.stale = followed.prefixes;
+    if (!followed.stale.empty()) followed.changed.notify();
   }
 }
 
 void SettingsFollower::read_from_quorum() {
   const std::scoped_lock lock(mutex_);
-  for (auto& [whole, followed] : followed_) {
-    followed.stale = {whole};
+  for (auto& [first, followed] : followed_) {
+    followed.stale = followed.prefixes;
     followed.needs_quorum = true;
     followed.changed.notify();
   }
@@ -44,7 +44,7 @@ void SettingsFollower::read_from_quorum() {
 Result<> SettingsFollower::load(const kv::View& store, std::string_view prefix, const Listener& listener) {
   const state::ShardRows rows(store, kSystemShard);
   Reads reads;
-  auto& [start, found] = *reads.try_emplace(std::string(prefix)).first;
+  auto& [start, found] = reads.emplace_back(prefix, std::vector<Setting>());
   KR_CHECK(rows.scan(rows.range(state::kSettings, start), [&](std::string name, state::SettingRow row) {
     found.push_back({std::move(name), std::move(row.value), row.revision});
     return true;
@@ -54,21 +54,44 @@ Result<> SettingsFollower::load(const kv::View& store, std::string_view prefix, 
 }
 
 net::Worker SettingsFollower::follow(Settings settings, std::string_view prefix, Listener listener, Duration pause) {
+  return follow_all(settings, {std::string(prefix)}, std::move(listener), pause);
+}
+
+net::Worker SettingsFollower::follow_all(Settings settings, std::vector<std::string> prefixes, Listener listener,
+                                         Duration pause) {
   const std::scoped_lock lock(mutex_);
-  const std::string whole(prefix);
-  Followed& followed = followed_[whole];
-  followed.stale = {whole};
+  Followed& followed = followed_[prefixes.front()];
+  followed.stale = followed.prefixes = {prefixes.begin(), prefixes.end()};
   followed.read_at.reset();
-  return {.name = "settings:" + whole,
-          .step = [=, this, &followed] { return read_stale(settings, followed, whole, listener, pause); },
+  return {.name = "settings:" + prefixes.front(),
+          .step = [=, this, &followed] { return read_stale(settings, followed, listener, pause); },
           .pause = [&followed] { return *followed.read_at + kRereadAfter - system_clock().monotonic(); },
           .first = net::Worker::kAtOnce,
           .woken_by = &followed.changed,
           .retry = Backoff{1s, 1s}};
 }
 
-net::Task<> SettingsFollower::read_stale(Settings settings, Followed& followed, std::string prefix,
-                                         const Listener& listener, Duration pause) {
+net::Task<> SettingsFollower::read_stale(Settings settings, Followed& followed, const Listener& listener,
+                                         Duration pause) {
+  if (followed.read_at && system_clock().monotonic() >= *followed.read_at + kRereadAfter) {
+    const std::scoped_lock lock(mutex_);
+    followed.stale = followed.prefixes;
+  }
+  // A read may see a part of a later entry. The next round then reads the rest of it.
+  const int rounds_max = followed.prefixes.size() > 1 ? kRoundsMax : 1;
+  Reads reads;
+  for (int round = 0; round < rounds_max; ++round) {
+    KR_CO_TRY(const bool was_stale, co_await read_round(settings, followed, reads));
+    if (!was_stale) break;
+  }
+  if (reads.empty()) co_return Result<>();
+  replace(std::move(reads), listener, !followed.read_at.has_value());
+  followed.read_at = system_clock().monotonic();
+  if (pause > 0s) KR_CO_CHECK(co_await net::sleep_for(pause));
+  co_return Result<>();
+}
+
+net::Task<bool> SettingsFollower::read_round(Settings settings, Followed& followed, Reads& reads) {
   std::set<std::string> stale;
   bool needs_quorum = false;
   {
@@ -76,21 +99,17 @@ net::Task<> SettingsFollower::read_stale(Settings settings, Followed& followed, 
     stale.swap(followed.stale);
     std::swap(needs_quorum, followed.needs_quorum);
   }
-  if (followed.read_at && system_clock().monotonic() >= *followed.read_at + kRereadAfter) stale = {prefix};
-  if (stale.empty()) co_return Result<>();
-  Reads reads;
   for (const std::string& part : stale) {
     auto found = co_await settings.list(part, needs_quorum ? Read::kLinearizable : Read::kLocal);
     if (!found) {
-      needs_quorum ? read_from_quorum() : changed(prefix);
+      const std::scoped_lock lock(mutex_);
+      followed.stale = followed.prefixes;
+      followed.needs_quorum = followed.needs_quorum || needs_quorum;
       co_return std::unexpected(std::move(found).error());
     }
-    reads.emplace(part, *std::move(found));
+    reads.emplace_back(part, *std::move(found));
   }
-  replace(std::move(reads), listener, !followed.read_at.has_value());
-  followed.read_at = system_clock().monotonic();
-  if (pause > 0s) KR_CO_CHECK(co_await net::sleep_for(pause));
-  co_return Result<>();
+  co_return !stale.empty();
 }
 
 net::Task<> SettingsFollower::catch_up(Settings settings, std::string prefix) const {

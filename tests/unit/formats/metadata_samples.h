@@ -102,6 +102,7 @@ KR_SAMPLE(PulledTag, s.repository, s.tag);
 KR_SAMPLE(ExpireHistory, s.from, s.keep);
 KR_SAMPLE(NotePulled, s.tags);
 KR_SAMPLE(PutSetting, s.name, s.value, s.revision);
+KR_SAMPLE(PutSettings, s.changes);
 KR_SAMPLE(Tick);
 KR_SAMPLE(PeerRecord, s.infohash, s.peer_id, s.ip, s.port, s.complete, s.lasts);
 KR_SAMPLE(PeerBatch, s.records);

@@ -31,7 +31,7 @@ class Applier {
   /// What the observer shall hear.
   std::vector<NamedPeer>& peers() { return peers_; }
   bool tasks_due() const { return tasks_due_; }
-  bool settings_changed() const { return settings_changed_; }
+  const std::vector<std::string>& changed_settings() const { return changed_settings_; }
 
  private:
   // The digest's shard.
@@ -80,6 +80,9 @@ class Applier {
   void on(const ShortenHold& command);
   // Shard 0.
   void on(const PutSetting& command);
+  void on(const PutSettings& command);
+  bool check_setting(const PutSetting& change);
+  void write_setting(const PutSetting& change);
   // Any shard.
   void on(const Tick& command);
   void on(const PeerBatch& command);
@@ -247,7 +250,7 @@ class Applier {
   std::uint32_t ordinal_ = 0;
   std::vector<NamedPeer> peers_;
   bool tasks_due_ = false;
-  bool settings_changed_ = false;
+  std::vector<std::string> changed_settings_;
   const ToldDelete* told_ = nullptr;  // of the delete that is being applied
   std::vector<Digest> released_;      // by that delete, each index before what it lists
 };

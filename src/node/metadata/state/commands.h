@@ -636,6 +636,15 @@ struct PutSetting {
   friend bool operator==(const PutSetting&, const PutSetting&) = default;
 };
 
+/// Makes all of the changes, or none if one is refused. Revisions are compared with those before the first change.
+struct PutSettings {
+  static constexpr Wire kWire{.type = 71, .name = "put_settings", .is_new = true};
+  std::vector<PutSetting> changes;
+  auto fields(this auto& s) { return std::tie(s.changes); }
+  ShardKey shard_key() const { return ShardKey::system(); }
+  friend bool operator==(const PutSettings&, const PutSettings&) = default;
+};
+
 // ---- in any shard
 
 /// Only moves the shard's replicated time.
@@ -730,7 +739,7 @@ using Command = std::variant<Arrive, Commit, Renew, AddRef, RemoveRef, Verified,
                              StampTag, TakeTag, DeleteTagTold, DeleteManifestTold, ForgetVersion, Unref, Enlist,
                              PutSetting, NotePulled, Evict, ExpireHistory, PutTombstone, RaiseRevisions, PrependHistory,
                              CountManifests, NoteManifestsPulled, ForgetCached, RemoveLeftovers, ShortenHold, Disown,
-                             EndAllowance, NoteReferrersCached>;
+                             EndAllowance, NoteReferrersCached, PutSettings>;
 
 /// "put_manifest"; for logs, metrics and `kraken inspect`.
 std::string_view name(const Command& command);

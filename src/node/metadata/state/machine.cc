@@ -25,11 +25,11 @@ std::string Machine::apply(const ApplyContext& context, std::string_view bytes, 
     static std::uint64_t applied_here = 0;
     if (++applied_here % 50 == 0) outcome.now += std::chrono::nanoseconds(1);
   }
-  if (observer_ != nullptr && (!applier.peers().empty() || applier.tasks_due() || applier.settings_changed())) {
+  if (observer_ != nullptr && (!applier.peers().empty() || applier.tasks_due() || !applier.changed_settings().empty())) {
     News& news = news_[context.shard];
     news.now = context.now;
     news.tasks = news.tasks || applier.tasks_due();
-    if (applier.settings_changed()) news.settings.push_back(std::get<PutSetting>(*command).name);
+    news.settings.insert(news.settings.end(), applier.changed_settings().begin(), applier.changed_settings().end());
     news.peers.insert(news.peers.end(), applier.peers().begin(), applier.peers().end());
   }
   if (const auto* suspect = std::get_if<Suspect>(&*command); suspect != nullptr && observer_ != nullptr)
@@ -45,7 +45,7 @@ void Machine::applied(ShardId shard) {
   if (!news.peers.empty()) observer_->peers_changed(shard, news.peers, news.now);
   if (news.tasks) observer_->tasks_added(shard);
   for (const Digest& digest : news.lost_copies) observer_->copy_lost(shard, digest);
-  for (const std::string& name : news.settings) observer_->setting_changed(name);
+  if (!news.settings.empty()) observer_->settings_changed(news.settings);
 }
 
 void Machine::restored(ShardId shard, const kv::View& rows) {

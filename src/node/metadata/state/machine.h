@@ -35,7 +35,7 @@ class Observer {
   /// A holder has lost its copy of the blob, which may have been the last.
   virtual void copy_lost(ShardId, const Digest&) {}
   /// A setting was written or removed: shard 0's rows have it.
-  virtual void setting_changed(std::string_view /*name*/) {}
+  virtual void settings_changed(const std::vector<std::string>& /*names*/) {}
   /// The whole state of the shard is what `view` holds: at start, and after a snapshot was installed.
   virtual void restored(ShardId, const kv::View&) {}
 };

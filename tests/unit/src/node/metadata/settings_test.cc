@@ -24,8 +24,8 @@ class ClusterSettings : public testing::Test, protected state::Observer {
     return net::block_on(loop_.executor(), std::move(task));
   }
 
-  void setting_changed(std::string_view name) override {
-    if (is_observed_) follower_.changed(name);
+  void settings_changed(const std::vector<std::string>& names) override {
+    if (is_observed_) follower_.changed(names);
   }
 
   /// Records each call as "name=text" or "-name", joined by spaces.
@@ -138,7 +138,7 @@ TEST_F(ClusterSettings, AFollowerStartsFromTheStoreAndReadsAllAfterASnapshot) {
   is_observed_ = false;
   ASSERT_TRUE(wait(settings_.erase(quota_)));
   ASSERT_TRUE(wait(settings_.put(kQuotas.of("b"), 2)));
-  follower_.changed("");
+  follower_.changed({""});
   EXPECT_THAT(heard(), ElementsAre("-policy/quota/a policy/quota/b=2"));
 }
 

@@ -235,6 +235,8 @@ class Some {
         return EndAllowance{repository(), {digest()}};
       case 53:
         return NoteReferrersCached{repository(), digest()};
+      case 54:
+        return PutSettings{list([this] { return std::get<PutSetting>(command(39)); })};
       default:
         return PutAlias{digest(), digest(), maybe([this] { return NamedPush{repository(), tags(), text()}; })};
     }

@@ -8,7 +8,7 @@ namespace kraken::metadata::state::test {
 namespace {
 
 struct Heard final : Observer {
-  void setting_changed(std::string_view) override { ++times; }
+  void settings_changed(const std::vector<std::string>&) override { ++times; }
   int times = 0;
 };
 
