@@ -1,5 +1,5 @@
 #pragma once
-// The section `access`: who logs in, and who may do what (docs/guides/authorization.md). Threads: plain values.
+// The section `access`: who logs in, and who may do what (docs/guides/access.md). Threads: plain values.
 
 #include <map>
 #include <optional>

@@ -1,6 +1,6 @@
 #pragma once
 // What other hosts get from a process. A node serves them only with logins, or if its owner has set `access.open`
-// (docs/start/without-tls.md). Errors: kInvalidArgument, with the ways on. Threads: any. No name is looked up.
+// (docs/start/cluster.md). Errors: kInvalidArgument, with the ways on. Threads: any. No name is looked up.
 
 #include "config/config.h"
 #include "config/tree.h"

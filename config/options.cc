@@ -311,20 +311,20 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(blobs.scrub_interval, time(kSecond, kAny, "Interval between scrubs, which compare blob files with the metadata, delete unreferenced files and fetch missing ones."));
   KR_OPTION(blobs.scrub_period, time(kSecond, kAny, "Time within which a node hashes each of its blob files, and replaces the corrupt ones. It sets the pace of the reads."));
   KR_OPTION(blobs.scrub_records_per_second, number(1, 10'000'000, "Limit on metadata records that a scrub reads per second.", "scrubs increase request latency"));
-  KR_OPTION(gc.disabled, boolean("Pause [garbage collection](../guides/garbage-collection.md). Unreferenced and deleted blobs stay on disk until it is enabled again.", "data must be preserved, as during an investigation"));
+  KR_OPTION(gc.disabled, boolean("Pause [garbage collection](../guides/images.md#from-a-delete-to-free-space). Unreferenced and deleted blobs stay on disk until it is enabled again.", "data must be preserved, as during an investigation"));
   KR_OPTION(gc.cache_expiry, time(0, 3650 * 24 * kHour, "Forget a [cached image](../guides/pull-through-cache.md#expiry) that nobody has pulled for this long. 0 is the cluster's stored default of 30 days, or never if it has none; `kraken cache status` shows which."));
   KR_OPTION(gc.cache_expiry_disabled, boolean("Keep the metadata of all cached images, also once their layers are evicted."));
-  KR_OPTION(gc.scanners, list("Users, robots (`robot:NAME`) or User-Agent products (`trivy`) whose reads from a node do not [count as pulls](../guides/retention.md#pull-tracking)."));
+  KR_OPTION(gc.scanners, list("Users, robots (`robot:NAME`) or User-Agent products (`trivy`) whose reads from a node do not [count as pulls](../design/content-model.md#pull-tracking)."));
   KR_OPTION(gc.history, time(kSecond, 3650 * 24 * kHour, "How long a tag's earlier values are kept. Below 30 days it also limits how long deletes are remembered, so it must exceed a replica's longest outage."));
   KR_OPTION(gc.hold, time(kSecond, 365 * 24 * kHour, "How long a blob may be unreferenced before garbage collection marks it for deletion. Must match on all nodes.", "layers are pushed long before their manifest"));
   KR_OPTION(gc.grace, time(kSecond, 365 * 24 * kHour, "Time between marking a blob and deleting it. A push that checks or references the blob "
                                                       "cancels the deletion. Must exceed the longest push, which would otherwise have to restart.", "disks are small; keep it at one hour or more"));
-  KR_OPTION(retention, nested("[Retention](../guides/retention.md) rules that delete tags and manifests automatically, as "
+  KR_OPTION(retention, nested("[Retention](../guides/images.md#retention) rules that delete tags and manifests automatically, as "
                                       "`{repositories, tags: [{match, keep: {newest, pushed_within, pulled_within}}], untagged: {keep: "
                                       "{pushed_within}}}`. Content that matches no rule is kept. Must match on all nodes.", "builds push short-lived tags"));
   KR_OPTION(notifications.endpoints, nested("[Webhook](../guides/webhooks.md) endpoints for push, delete and pull events, as `{name, url, ...}`. Must match on all nodes."));
   KR_OPTION(protect, nested("Rules for protected (immutable) tags, as `{repositories, tags, from: [overwrite, delete]}`; see "
-                                    "[retention](../guides/retention.md). Must match on all nodes.", "published releases must not change"));
+                                    "[retention](../guides/images.md#protected-tags). Must match on all nodes.", "published releases must not change"));
   KR_OPTION(backup.to, nested("Where [backups](../operations/backup.md) are stored: a directory that all nodes mount, or `{backend: {s3: ...}}` as in `backends`. Must match on all nodes."));
   KR_OPTION(backup.schedule, text("When the cluster takes a backup, as five cron fields in UTC; empty is never. Must match on all nodes."));
   KR_OPTION(backup.keep_last, number(1, 100'000, "Number of newest backups that pruning keeps, whatever their age."));
@@ -339,23 +339,23 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(repair.records_per_second, number(1, 10'000'000, "Limit on blob records that repair scans per second."));
   KR_OPTION(repair.interval, time(kSecond, kAny, "Interval between periodic repair scans; at least 100 times as long as a scan takes, while all is well. A ring change, a lost disk or `kraken repair` starts a scan immediately."));
   add_process(table);
-  KR_OPTION(access.open, boolean("Let every host that reaches the node read, write and administer without a login. `KRAKEN_OPEN=true` in the environment does the same. Must match on all nodes.", "the [network is trusted](../start/without-tls.md), or the swarm includes Uber Kraken agents"));
-  KR_OPTION(access.enabled, boolean("Require [authentication](../guides/authentication.md), also on loopback. Implied by any other key of `access` except `open`, and by an address that other hosts can reach."));
-  KR_OPTION(access.htpasswd, reloads(path("File of users and bcrypt password hashes, as written by `htpasswd -B`. Enables [authentication](../guides/authentication.md). Must match on all nodes.")));
-  KR_OPTION(access.rules, reloads(nested("[Authorization](../guides/authorization.md) rules, as `{repositories: [team-a/**], "
+  KR_OPTION(access.open, boolean("Let every host that reaches the node read, write and administer without a login. `KRAKEN_OPEN=true` in the environment does the same. Must match on all nodes.", "the [network is trusted](../start/cluster.md#without-tls), or the swarm includes Uber Kraken agents"));
+  KR_OPTION(access.enabled, boolean("Require [authentication](../guides/access.md), also on loopback. Implied by any other key of `access` except `open`, and by an address that other hosts can reach."));
+  KR_OPTION(access.htpasswd, reloads(path("File of users and bcrypt password hashes, as written by `htpasswd -B`. Enables [authentication](../guides/access.md). Must match on all nodes.")));
+  KR_OPTION(access.rules, reloads(nested("[Authorization](../guides/access.md) rules, as `{repositories: [team-a/**], "
                                                        "to: [user:alice], may: [pull, push]}`. Rules are additive, and nobody "
                                                        "has a permission that no rule or grant gives. Must match on all nodes.")));
-  KR_OPTION(access.issuers, reloads(nested("Trusted JWT issuers, as `{issuer, audience, claims}`; see [authentication](../guides/authentication.md). Must match on all nodes.")));
+  KR_OPTION(access.issuers, reloads(nested("Trusted JWT issuers, as `{issuer, audience, claims}`; see [authentication](../guides/access.md). Must match on all nodes.")));
   KR_OPTION(access.audit.file, reloads(path("Audit log file. Every write, denied request and failed login is logged as a JSON line before the "
                                             "response is sent. If empty, there is no audit log.")));
   KR_OPTION(access.audit.required, reloads(boolean("Also log each write before it is carried out, and reject it with 503 if that fails.")));
   KR_OPTION(access.realm, text("URL where clients fetch bearer tokens. If empty, `/token` on the requested host.", "a proxy in front of the nodes terminates TLS; for example `https://registry.example.com/token`"));
   KR_OPTION(p2p.encryption, peer_encryption());
-  KR_OPTION(p2p.access, reloads(choice({"on", "off"}, "With authentication enabled, serve pieces only to peers that present a capability for the blob; see [authorization](../guides/authorization.md). With `off`, any peer can download private images. Agents apply a change within 30 seconds. Must match on all nodes.", "the swarm includes Uber Kraken agents")));
+  KR_OPTION(p2p.access, reloads(choice({"on", "off"}, "With authentication enabled, serve pieces only to peers that present a capability for the blob; see [authorization](../design/access.md#peer-authorization). With `off`, any peer can download private images. Agents apply a change within 30 seconds. Must match on all nodes.", "the swarm includes Uber Kraken agents")));
   KR_OPTION(install.package, reloads(text("Digest of the Debian package in the repository `kraken/dist` that `GET /install` installs, and serves without authentication. The [deployment scripts](../start/ssh.md) set it. If empty, `/install` returns 404.")));
   KR_OPTION(install.defaults, reloads(list("Defaults for the variables of the `/install` script, as `NAME=value`. They are public. The deployment scripts set them.")));
   KR_OPTION(enrollment.certificate_lifetime_max, time(0, 36500 * 24 * kHour, "The longest lifetime of any agent certificate that you have issued. If set, a revocation of an agent's name lasts exactly this long, and at least seven days.", "you issue agent certificates by hand, or have many revocations that never expire"));
-  KR_OPTION(enrollment.grace, time(0, 365 * 24 * kHour, "How long after its certificate has expired an agent may still [renew it](../guides/agent-enrollment.md). An expired certificate is accepted for nothing else."));
+  KR_OPTION(enrollment.grace, time(0, 365 * 24 * kHour, "How long after its certificate has expired an agent may still [renew it](../guides/tls.md#enroll-agents-with-a-join-token). An expired certificate is accepted for nothing else."));
   KR_OPTION(admin.port, port("Port for health checks, metrics, status and the admin API."));
   KR_OPTION(backends, nested("[Storage backends](../guides/backends.md) that receive pushed content and supply content the cluster lacks. The first entry whose `namespace` matches the repository applies. Must match on all nodes.", "images must outlive the cluster, or you need a pull-through cache"));
   KR_OPTION(remotes, nested("[Replication](../guides/replication.md) targets, as `name: {address, type, match, deletes, security}` or, in Uber Kraken's format, `host:port: [expression]`. Must match on all nodes.", "another site needs the same images"));
@@ -400,7 +400,7 @@ std::vector<Option<AgentConfig>> make_agent_options() {
   KR_OPTION(agent.tags, choice({"strict", "stale_without_quorum"}, "How tag pulls behave when the cluster cannot serve a linearizable read. "
                                                                    "`strict` returns 503, except for protected tags. `stale_without_quorum` waits out an election, then responds "
                                                                    "from a node's replica or the agent's cache, with the age in a Warning header.", "availability matters more than the newest tag"));
-  KR_OPTION(agent.access, choice({"host", "repository", "user"}, "[Access control](../guides/authorization.md#agents) for root, `agent.local_users` and clients in `agent.trusted_networks`. With `host`, they pull with the agent's permissions. `repository` also never serves a blob under a repository name that no node has confirmed. With `user`, they need credentials like all other clients.", "tenants share the host"));
+  KR_OPTION(agent.access, choice({"host", "repository", "user"}, "[Access control](../guides/access.md#agents) for root, `agent.local_users` and clients in `agent.trusted_networks`. With `host`, they pull with the agent's permissions. `repository` also never serves a blob under a repository name that no node has confirmed. With `user`, they need credentials like all other clients.", "tenants share the host"));
   KR_OPTION(agent.trusted_networks, list("Addresses or CIDR networks whose clients act as the agent, without TLS or credentials. Accounts of this host count only if an entry is their address or a loopback network.", "the agent runs in a container with published ports"));
   KR_OPTION(agent.local_users, {Kind::kTextOrNumber, "Accounts of this host, by name or numeric ID, that act as the agent, as root and its own user do.", "rootless Podman or a model client runs without a login"});
   KR_OPTION(agent.background_fill, boolean("Download the rest of a layer of which clients have read only ranges, while nothing else is being downloaded.", "lazy clients should cause no traffic beyond their reads"));

@@ -157,7 +157,7 @@ resourceQuota:
 networkPolicy:
   enabled: false
 
-# For the Prometheus Operator. See docs/operations/prometheus.md.
+# For the Prometheus Operator. See docs/operations/monitoring.md.
 serviceMonitor:
   enabled: false
   labels: {}

@@ -1,4 +1,4 @@
-# Scrapes a cluster with TLS and authentication. Paths are relative to this file. See docs/operations/prometheus.md.
+# Scrapes a cluster with TLS and authentication. Paths are relative to this file. See docs/operations/monitoring.md.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

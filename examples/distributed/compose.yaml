@@ -1,4 +1,4 @@
-# Three nodes, a load balancer and an agent on one machine, with TLS and authentication. See docs/start/compose.md.
+# Three nodes, a load balancer and an agent on one machine, with TLS and authentication. See docs/start/try.md.
 name: kraken
 
 x-kraken: &kraken

@@ -1,5 +1,5 @@
 #pragma once
-// Keeps a node's logins in line with the cluster's record, the setting kClosed (docs/guides/authorization.md).
+// Keeps a node's logins in line with the cluster's record, the setting kClosed (docs/design/access.md).
 //
 // With logins, a node writes that record, and gives its gate the stored users and permissions.
 // Without them, it serves no client while the record exists or may exist. It removes the record once every member has

@@ -93,7 +93,8 @@ def test_every_example_is_started_here():
     shipped = set(subprocess.check_output(["git", "ls-files", "config/examples", "examples"], cwd=ROOT, text=True).splitlines())
     started = {file for _, *files in (WITH_LOGINS | ON_LOOPBACK).values() for file in files}
     others = {file for pattern in NOT_STARTED for file in fnmatch.filter(shipped, f"{DISTRIBUTED}/{pattern}")}
-    assert TEMPLATE in shipped and shipped - started - others == set()
+    entries = set(fnmatch.filter(shipped, "config/examples/services/*"))  # no whole configurations
+    assert TEMPLATE in shipped and shipped - started - others - entries == set()
 
 
 @pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.full] * (name == "chart")) for name in WITH_LOGINS])  # Helm is from conda-forge

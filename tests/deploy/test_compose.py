@@ -1,4 +1,4 @@
-"""docs/start/compose.md under a real dockerd."""
+"""The Compose file of docs/start/try.md under a real dockerd."""
 
 import pytest
 

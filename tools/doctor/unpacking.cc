@@ -15,7 +15,7 @@ using Version = std::array<int, 3>;
 constexpr Version kWithIgzip{2, 0, 0};
 constexpr Version kWithParallelUnpack{2, 2, 0};
 constexpr Version kWithSafeParallelUnpack{2, 2, 3};
-constexpr const char* kStartsGuide = "see docs/guides/faster-starts.md";
+constexpr const char* kStartsGuide = "see docs/guides/preheat.md";
 
 /// From "containerd github.com/containerd/containerd/v2 v2.2.1 COMMIT".
 std::optional<Version> version_of(const std::filesystem::path& program) {

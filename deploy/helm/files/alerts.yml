@@ -1,4 +1,4 @@
-# Prometheus alerts. Targets need the labels kraken_cluster and kraken_role; see docs/operations/prometheus.md.
+# Prometheus alerts. Targets need the labels kraken_cluster and kraken_role; see docs/operations/monitoring.md.
 groups:
   - name: kraken-page
     rules:

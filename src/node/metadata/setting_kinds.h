@@ -85,7 +85,8 @@ struct SettingKind {
 inline constexpr std::string_view kRightsPrefix = "access/", kPolicyPrefix = "policy/", kPreheatPrefix = "preheat/";
 
 inline constexpr state::RequiredText kByOperator = "When an operator removes it",
-                                     kWithOldJobs = "[Old records](../operations/jobs.md) are pruned";
+                                     kWithOldJobs =
+                                         "[Old records](../operations/monitoring.md#background-jobs) are pruned";
 inline constexpr state::InBackups kSaved = state::saved("Its value");
 
 inline constexpr SettingKind<> kUsers{

@@ -1,5 +1,5 @@
 #pragma once
-// Who changed a tag, and when (docs/guides/tags.md). Threads: any loop. The client outlives each call.
+// Who changed a tag, and when (docs/guides/images.md). Threads: any loop. The client outlives each call.
 
 #include "src/node/metadata/client.h"
 

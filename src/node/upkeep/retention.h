@@ -1,5 +1,5 @@
 #pragma once
-// Deletes what the rules of the configuration let go (docs/guides/retention.md): first a plan of one shard, then
+// Deletes what the rules of the configuration let go (docs/guides/images.md): first a plan of one shard, then
 // each step of it by an entry that looks again whether something needs what goes. The leader of a shard does it every
 // few hours; `kraken retention run` has any node do it at once.
 //

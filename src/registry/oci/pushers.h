@@ -1,6 +1,6 @@
 #pragma once
 // Copy tools read a manifest to learn whether they can skip its push. They must not take an upstream's image for one
-// that the cluster has (docs/guides/import.md). Threads: pure functions.
+// that the cluster has (docs/design/cache.md). Threads: pure functions.
 
 #include "http/headers.h"
 

@@ -103,7 +103,7 @@ def test_s3_brings_back_what_was_pushed(kraken):
 def test_the_trial_of_the_page_as_it_is_typed(kraken):
     """With its S3 server, and on an address of the test's own."""
     here = os.path.dirname(os.path.abspath(__file__))
-    section = "guides/backends.md", "Try a backend locally"
+    section = "reference/backends.md", "Try a backend locally"
     (settings,), (typed,) = code_blocks(*section, language="yaml"), code_blocks(*section)
     with Cluster(kraken, nodes=1) as cluster:
         host = cluster.nodes[0].host

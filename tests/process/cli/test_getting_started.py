@@ -84,40 +84,37 @@ class Site:
         assert (ROOT / "docs" / page).read_text(encoding="utf-8").count("```") == 2 * self.taken, "the page has a code block that this test does not run"
 
 
-def commands_on(page: str) -> int:
-    """As they are written, although the open cluster's are typed on each of its nodes."""
-    blocks = re.findall(r"^ *```sh\n(.*?)^ *```$", (ROOT / "docs" / page).read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL)
-    lines = re.sub(r"<<'?EOF'?\n.*?EOF", "", "".join(blocks), flags=re.DOTALL).splitlines()
-    return sum(line.split()[0] not in ("for", "done") for line in lines)
-
-
 @pytest.fixture
 def cleanup():
     with contextlib.ExitStack() as stack:
         yield stack
 
 
-@pytest.mark.needs("curl")
 def test_the_cluster_without_tls_serves_an_image(kraken, tmp_path, cleanup):
-    page = "start/without-tls.md"
+    page = "start/cluster.md"
     site = Site(kraken, tmp_path, (*NODES, AGENT), cleanup)
     *nodes, agent = site.hosts.values()
     digest = write_layout(str(agent.directory / "image"), [random_bytes(3_000_000, 1)])
+    write_file, *_ = site.blocks(page, "Start the nodes")
+    open_access, agent_file = site.blocks(page, "Without TLS", "yaml")
 
-    def follow(heading, hosts):
-        return [site.run(block, host) for block in site.blocks(page, heading) for host in hosts]
-
-    *_, status = follow("Start the nodes", nodes)
+    for node in nodes:
+        node.run(write_file.partition("cluster:")[0] + open_access + "EOF\n")
+        site.run("cp node.yaml /etc/kraken && systemctl enable --now kraken-node", node)
+    for node in nodes:
+        node.run("kraken health --local --wait 60")
+    status = nodes[0].run("kraken status")
     assert re.findall(r"^(origin\d) +\S+ +ready ", status, re.MULTILINE) == ["origin0", "origin1", "origin2"], status
-    *_, doctor = follow("Start an agent", [agent])
+
+    site.run(f"cat >/etc/kraken/agent.yaml <<EOF\n{agent_file}EOF\nsystemctl enable --now kraken-agent", agent)
+    doctor = agent.run("kraken health --local --wait 60 && kraken doctor")
     assert "agent.host" in doctor and "BAD" not in doctor, doctor
-    pushed, pulled = follow("Push and pull an image", [agent])
-    assert digest in pushed and digest in pulled, (pushed, pulled)
+    assert digest in agent.run(f"kraken push image {nodes[0].address}:5000/library/app:v1")
+    assert digest in agent.run("kraken pull localhost:16000/library/app:v1 pulled")
     agent.run("diff -r image/blobs pulled/blobs")
-    site.assert_took_all_of(page)
 
 
-def test_a_secured_cluster_takes_no_more_commands_than_an_open_one(kraken, tmp_path, cleanup):
+def test_the_secured_cluster_serves_an_image_and_a_team(kraken, tmp_path, cleanup):
     page = "start/cluster.md"
     site = Site(kraken, tmp_path, (*NODES, AGENT, DESK), cleanup)
     *nodes, agent, desk = site.hosts.values()
@@ -131,11 +128,11 @@ def test_a_secured_cluster_takes_no_more_commands_than_an_open_one(kraken, tmp_p
     write_file, start_nodes, await_nodes = site.blocks(page, "Start the nodes")
     create_token, start_agent = site.blocks(page, "Start an agent")
     log_in, status = site.blocks(page, "Log in")
-    assert commands_on(page) <= commands_on("start/without-tls.md")
     site.run(write_file + start_nodes, desk)
     site.run(await_nodes + create_token + start_agent + log_in, desk)
     wait_for(lambda: re.match(rf"Healthy.*{agent.address}", desk.run(status), re.DOTALL), 60, "the agent is listed")
     assert desk.run(*site.blocks(page, "Push and pull an image")).count(digest) == 2
+    site.blocks(page, "Without TLS", "yaml")  # the test above runs these
     site.assert_took_all_of(page)
 
     (team,) = code_blocks("guides/teams.md", "Create the team")

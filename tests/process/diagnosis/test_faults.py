@@ -301,7 +301,7 @@ def test_a_list_in_containerds_config_path(site: Site, tmp_path: Path) -> None:
 
     (tmp_path / "etc/containerd/config.toml").write_text(settings.format(""))
     agent.pull_blob("team-a/app", site.nodes[0].push_blob("team-a/app", b"through the agent"))
-    assert [one["kind"] for one in output(site, *doctor) if one["what"] == "containerd" and "faster-starts" not in one["text"]] == ["good"]
+    assert [one["kind"] for one in output(site, *doctor) if one["what"] == "containerd" and "preheat.md" not in one["text"]] == ["good"]
 
 
 def test_a_slow_agent(site: Site) -> None:

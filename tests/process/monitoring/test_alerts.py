@@ -38,4 +38,4 @@ def test_an_alert_fires_only_past_its_threshold(alert, tmp_path):
 
 
 def test_the_manual_lists_every_alert():
-    assert set(re.findall(r"`(Kraken\w+)`", (ROOT / "docs/operations/prometheus.md").read_text())) == RULES.keys()
+    assert set(re.findall(r"`(Kraken\w+)`", (ROOT / "docs/reference/alerts.md").read_text())) == RULES.keys()

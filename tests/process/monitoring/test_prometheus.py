@@ -24,7 +24,7 @@ PORT = 9090
 
 
 class Prometheus:
-    """Set up as docs/operations/prometheus.md describes, but with shorter intervals."""
+    """Set up as docs/operations/monitoring.md describes, but with shorter intervals."""
 
     def __init__(self, cluster):
         self.host = f"{cluster.subnet.prefix}.210"

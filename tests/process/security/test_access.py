@@ -1,4 +1,4 @@
-"""Authentication and per-port permissions, including the commands of docs/guides/authentication.md."""
+"""Authentication and per-port permissions, including the commands of docs/guides/access.md."""
 
 import base64
 import json
@@ -35,7 +35,7 @@ def base64url(content: bytes) -> str:
 
 @pytest.mark.needs("skopeo")
 def test_the_page_as_it_is_typed(kraken: str) -> None:
-    section = "guides/authentication.md", "Passwords (htpasswd)"
+    section = "guides/access.md", "Users and rules in files"
     make, use = (block.splitlines() for block in code_blocks(*section))
     (settings,) = code_blocks(*section, language="yaml")
     with Cluster(kraken, nodes=1) as cluster:

@@ -1,4 +1,4 @@
-"""A cluster remembers that it requires logins (docs/guides/authorization.md), and an upgrade keeps its permissions."""
+"""A cluster remembers that it requires logins (docs/design/access.md), and an upgrade keeps its permissions."""
 
 import re
 import shutil

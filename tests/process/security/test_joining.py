@@ -1,4 +1,4 @@
-"""Enrollment by join token or shared secret, including the commands of docs/guides/agent-enrollment.md."""
+"""Enrollment by join token or shared secret, including the commands of docs/guides/tls.md."""
 
 import http.server
 import json
@@ -100,7 +100,7 @@ def check_pull(node: Node, agent: Agent, seed: int) -> None:
 
 
 def test_the_page_as_it_is_typed(kraken: str) -> None:
-    blocks = code_blocks("guides/tls.md", "Use your own CA")[:1] + code_blocks("guides/agent-enrollment.md", "Enroll agents with a join token")
+    blocks = code_blocks("guides/tls.md", "Use your own CA")[:1] + code_blocks("guides/tls.md", "Enroll agents with a join token")
     make, (tokens,), (start,), (show,) = (block.splitlines() for block in blocks)
     with Secured(kraken, nodes=3) as cluster:
         agent, typist = cluster.agents[0], cluster.typist

@@ -1,4 +1,4 @@
-"""Users and permissions stored in the cluster, including the commands of docs/guides/authorization.md."""
+"""Users and permissions stored in the cluster, including the commands of docs/guides/access.md."""
 
 import os
 import re
@@ -39,7 +39,7 @@ def test_only_agents_have_a_permission_at_first_and_it_can_be_revoked_for_good(k
 
 
 def test_the_page_as_it_is_typed(kraken: str) -> None:
-    blocks = code_blocks("guides/authorization.md", "Manage users and permissions with the CLI")
+    blocks = code_blocks("guides/access.md", "Manage users and permissions with the CLI")
     add, enter, grant, listing, explain, revoke, remove = "".join(blocks).splitlines()
     with guarded(kraken, nodes=3) as cluster:
         cluster.start()

@@ -1,4 +1,4 @@
-"""The examples in the guides, and the diagnostics for service settings. `config check` contacts nothing."""
+"""The examples for other services, and the diagnostics for service settings. `config check` contacts nothing."""
 
 import re
 import subprocess
@@ -15,11 +15,11 @@ def check(kraken: str, folder: Path, role: str, text: str) -> subprocess.Complet
     return subprocess.run([kraken, "config", "check", "--kind", role, "--config", file], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
 
 
-@pytest.mark.parametrize("page", ["guides/services.md", "operations/migration.md"])
-def test_the_examples_are_valid(kraken: str, tmp_path: Path, page: str) -> None:
-    examples = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs" / page).read_text(), re.DOTALL)
-    assert examples
-    for example in examples:
+def test_the_examples_are_valid(kraken: str, tmp_path: Path) -> None:
+    services = [file.read_text() for file in (ROOT / "config/examples/services").iterdir()]
+    migration = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/operations/migration.md").read_text(), re.DOTALL)
+    assert services and migration
+    for example in services + migration:
         result = check(kraken, tmp_path, "agent" if "agent.yaml" in example else "node", example)
         assert result.returncode == 0 and "warning" not in result.stdout, result
 

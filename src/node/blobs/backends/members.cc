@@ -1,4 +1,4 @@
-// Blobs that a repository has in its backend, but not yet in the catalog (docs/guides/authorization.md).
+// Blobs that a repository has in its backend, but not yet in the catalog (docs/design/access.md).
 
 #include "src/net/deadline.h"
 #include "src/node/blobs/backends/backend_cache.h"

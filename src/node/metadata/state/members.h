@@ -1,6 +1,6 @@
 #pragma once
 // Which repositories have a blob: those whose manifests name it, and those into which it was uploaded or mounted. With
-// rights per repository a digest is read, mounted and named by manifests there alone (docs/guides/authorization.md).
+// rights per repository a digest is read, mounted and named by manifests there alone (docs/design/access.md).
 // Blobs without a collection row are every repository's until the walk after the upgrade has come to them:
 // their references may be lacking. Threads: pure functions.
 
