@@ -56,6 +56,7 @@ struct Access {
   struct Audit {
     std::string file;
     bool required = false;
+    bool pulls = false;
   } audit;
   /// No YAML key: there are logins although none of `enabled`, `htpasswd`, `rules` and `issuers` was set (exposure.h).
   bool is_implied = false;

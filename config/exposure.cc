@@ -31,7 +31,7 @@ std::string_view key_for_logins(const Access& access) {
   if (!access.htpasswd.empty()) return "access.htpasswd";
   if (!access.rules.empty()) return "access.rules";
   if (!access.issuers.empty()) return "access.issuers";
-  if (!access.audit.file.empty() || access.audit.required) return "access.audit";
+  if (!access.audit.file.empty() || access.audit.required || access.audit.pulls) return "access.audit";
   return access.realm.empty() ? "" : "access.realm";
 }
 

@@ -349,6 +349,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(access.audit.file, reloads(path("Audit log file. Every write, denied request and failed login is logged as a JSON line before the "
                                             "response is sent. If empty, there is no audit log.")));
   KR_OPTION(access.audit.required, reloads(boolean("Also log each write before it is carried out, and reject it with 503 if that fails.")));
+  KR_OPTION(access.audit.pulls, reloads(boolean("Also log each pull of a manifest, from a node or through an agent, about a second later.")));
   KR_OPTION(access.realm, text("URL where clients fetch bearer tokens. If empty, `/token` on the requested host.", "a proxy in front of the nodes terminates TLS; for example `https://registry.example.com/token`"));
   KR_OPTION(p2p.encryption, peer_encryption());
   KR_OPTION(p2p.access, reloads(choice({"on", "off"}, "With authentication enabled, serve pieces only to peers that present a capability for the blob; see [authorization](../guides/authorization.md). With `off`, any peer can download private images. Agents apply a change within 30 seconds. Must match on all nodes.", "the swarm includes Uber Kraken agents")));

@@ -22,7 +22,7 @@ std::vector<HelpSection> help_sections() {
   KR_HELP_SECTION("Change and recover a cluster", ring, rollout, rollout_next, rollout_check, heal, repair, backup)
   KR_HELP_SECTION("Access control", login, user, grant, token, cert, cert_automation, cert_token, cert_revoke,
                   cert_show)
-  KR_HELP_SECTION("Quotas and blocks", usage, block)
+  KR_HELP_SECTION("Quotas and blocks", usage, block, where)
   KR_HELP_SECTION("Other", testfs, routes, manual)
   return sections;
 }

@@ -219,6 +219,7 @@ class Running final : public Agent {
         condition_(config_, cluster_, scheduler_, tags_, *storage_, *certificates_, workers_),
         joining_(joining_options(config_, enrollment), pool),
         scope_(workers_, loops.at(0).executor()) {
+    cluster_.set_host(label_of(config_), own_address());
     add_workers();
   }
   ~Running() override { stop(); }
@@ -274,6 +275,7 @@ class Running final : public Agent {
 
  private:
   std::filesystem::path cache_file(const char* name) const { return std::filesystem::path(config_.cache_dir()) / name; }
+  std::string own_address() const { return options_.host.empty() ? config_.agent.host : options_.host; }
   PeerInfo self() const { return {options_.peer_id, options_.host, scheduler_.port(), false, false}; }
   PeerInfo self_as_seed() const { return {options_.peer_id, options_.host, scheduler_.port(), false, true}; }
   bool is_cached(const Digest& digest) const { return storage_->cached_bytes(digest).has_value(); }
@@ -358,6 +360,7 @@ class Running final : public Agent {
   /// Neighbours are told another address from now on.
   net::Task<void> move(net::ToldAddress told) {
     options_.host = told.text;
+    cluster_.set_host(label_of(config_), own_address());
     if (config_.peer_id_factory != "random") options_.peer_id = peer_id(config_, told);
     log::info("agent.moved", "told={} peer_id={}", told.text.empty() ? "unknown" : told.text, options_.peer_id.hex());
     seeding_.refresh_soon();
@@ -417,7 +420,7 @@ class Running final : public Agent {
     health.cache_bytes = storage_->cached_total();
     health.can_encrypt = can_encrypt();
     co_return Heartbeat::Report{.message = {.name = name,
-                                            .address = options_.host.empty() ? config_.agent.host : options_.host,
+                                            .address = own_address(),
                                             .port = config_.agent.server_port,
                                             .problem = found.problem(),
                                             .health = std::move(health)},

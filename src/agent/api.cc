@@ -158,7 +158,7 @@ net::Task<SwarmSample> get_swarm(Api api, const http::RequestHead& head, api::Sw
   co_return sample;
 }
 
-admin::AgentPull get_pulls(const Api& api, const api::PulledBlobs& asked) { return api.blobs->pulls().summary(asked.blobs); }
+admin::AgentPull get_pulls(const Api& api, const api::PulledBlobs& asked) { return api.blobs->pulls().summary(asked.blobs, asked.repository); }
 
 net::Task<void> get_metrics(Api api, http::Exchange& exchange) {
   api.condition->measure();

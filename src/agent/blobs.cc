@@ -120,13 +120,13 @@ net::Task<content::SourcePtr> Blobs::open(content::Checked checked, content::Rea
   const bool is_cached = storage_.cached_bytes(digest).has_value();
   auto blob = co_await open_named(BlobRequest{permit.name(), digest});
   if (!blob) {
-    pulls_.record_failure(digest, start, blob.error());
+    pulls_.record_failure(checked, start, blob.error());
     co_return std::unexpected(std::move(blob).error());
   }
   auto source = with_failover(permit.name(), digest, *std::move(blob));
   source = images_.observe(permit.name(), digest, std::move(source),
                            std::bind_front(&Blobs::fetch_ahead, this, permit.name()));
-  co_return pulls_.track(digest, start, is_cached, std::move(source));
+  co_return pulls_.track(checked, start, is_cached, std::move(source));
 }
 
 net::Task<std::string> Blobs::read(content::Checked blob, std::uint64_t bytes_max) {

@@ -23,10 +23,6 @@ struct DryRun {
 };
 
 inline constexpr struct Status {
-  struct OfPulls {
-    std::string blobs{}, agent{};  // prefixes: of digests, separated by commas, and of a name
-    void fields(this auto& s, auto each) { KR_ADDED(blobs, agent) }
-  };
   struct OfAgents {
     std::string agents{};
     void fields(this auto& s, auto each) { KR_ADDED(agents) }
@@ -36,7 +32,6 @@ inline constexpr struct Status {
   Typed<void, admin::Checks> check{admin(kPost, "/status/check")}, check_node{check.with(kThisNode)};
   Typed<OfAgents, admin::PeerSummary> peer{admin(kGet, "/status/peer")};
   Typed<Limit, admin::Events> events{admin(kGet, "/events")}, node_events{events.with(kThisNode)};
-  Typed<OfPulls, admin::Pulls> pulls{admin(kGet, "/pulls")}, node_pulls{pulls.with(kThisNode)};
   Typed<void, admin::SwarmLook> swarm{admin(kGet, "/swarm/look")}, node_swarm{swarm.with(kThisNode)};
   Typed<void, admin::Fleet> node_agents{admin(kGet, "/internal/v1/fleet")};
 } kStatus;

@@ -121,9 +121,15 @@ inline constexpr struct Teams {
     std::string prefix{};
     void fields(this auto& s, auto each) { KR_ADDED(prefix) }
   };
-  struct Lender {
+  struct OfRepository {
     std::string repository{};
     void fields(this auto& s, auto each) { KR_ADDED(repository) }
+  };
+  struct OfPulls {
+    std::string image{};
+    std::string blobs{};  // instead of an image: prefixes of digests, separated by commas
+    std::string agent{};  // a prefix of names
+    void fields(this auto& s, auto each) { KR_SPARSE(image, blobs, agent) }
   };
   Typed<void, teams::RobotList> tokens{team(kGet, "/rights/tokens")};
   Typed<Robot, teams::Applied> create_token{team(kPut, tokens.path)}, rotate_token{team(kPatch, tokens.path)},
@@ -132,7 +138,11 @@ inline constexpr struct Teams {
   Typed<Subject, teams::Applied> disable{admin(kPut, disabled.path)}, enable{admin(kDelete, disabled.path)};
   Typed<void, teams::Blocks> blocks{admin(kGet, "/blocks")}, announce_blocks{admin(kPost, "/blocks")};
   Typed<Block, teams::Applied> block{admin(kPut, "/blocks")}, unblock{admin(kDelete, "/blocks")};
-  Typed<ByDigest, teams::Whereabouts> where{admin(kGet, "/where")};
+  static constexpr Limits kAsksAgents{.response_bytes = 32 << 20, .timeout = std::chrono::seconds(90)};
+  Typed<ByDigest, teams::Whereabouts> where{team(kGet, "/where"), kAsksAgents};
+  Typed<OfPulls, admin::Pulls> pulls{team(kGet, "/pulls"), kAsksAgents};
+  Typed<void, teams::Applied> write_pulls{admin(kGet, "/internal/v1/pulls")};
+  Typed<OfRepository, admin::Fetches> node_fetches{admin(kGet, "/internal/v1/fetches")};
   Typed<Quota, teams::UsageReport> usage{admin(kGet, "/usage", kAuthenticated, kClientPorts)};
   Typed<Quota, teams::Applied> set_quota{admin(kPut, "/quotas")}, remove_quota{admin(kDelete, "/quotas")};
   Typed<void, tasks::StoredRetentions> retention_rules{team(kGet, "/retention/rules")};
@@ -143,7 +153,7 @@ inline constexpr struct Teams {
       cancel_node_uploads{cancel_uploads.with(kThisNode)};
   Typed<void, teams::UsageReport> node_traffic{admin(kGet, "/internal/v1/traffic")};
   Typed<Rows, teams::Applied> catch_up{admin(kGet, "/internal/v1/policy"), {.timeout = std::chrono::seconds(10)}};
-  Typed<Lender, teams::NameList> lent_secrets{admin(kGet, "/internal/v1/lent-secrets")};
+  Typed<OfRepository, teams::NameList> lent_secrets{admin(kGet, "/internal/v1/lent-secrets")};
 } kTeams;
 
 inline constexpr struct Preheat {

@@ -26,8 +26,10 @@ struct RequestInfo {
   std::string host = {};     // the Host header
   std::string method = {};
   std::string user_agent = {};
-  std::string actor = {};  // empty: anonymous
-  TagAction action = {};   // set unless it is an ordinary push or delete
+  std::string actor = {};    // empty: anonymous
+  TagAction action = {};     // set unless it is an ordinary push or delete
+  std::string subject = {};  // of a pull: the actor as permissions name it
+  std::string agent = {};    // of a pull: the name of the host whose agent reports it
   friend bool operator==(const RequestInfo&, const RequestInfo&) = default;
 };
 

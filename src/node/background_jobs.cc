@@ -1,5 +1,6 @@
 #include "src/node/background_jobs.h"
 
+#include "config/host.h"
 #include "config/shared.h"
 #include "src/base/file.h"
 #include "src/base/ttl_cache.h"
@@ -33,6 +34,8 @@ Result<> BackgroundJobs::open() {
   note_options.has_backends = [this] { return external_.backends->is_used(); };
   // Scopes stop in the reverse order of their creation, so pulls are noted until the jobs have ended.
   pull_notes = std::make_unique<tasks::PullNotes>(note_options, *metadata_.client, workers_, *runtime_.jobs_loop);
+  pull_record = std::make_unique<tasks::PullRecord>(tasks::PullRecord::Options(), *metadata_.client, workers_,
+                                                    *runtime_.jobs_loop);
   runner = std::make_unique<jobs::Runner>(runtime_.label, *metadata_.client, workers_, runtime_.jobs_loop->executor());
   scheduler = std::make_unique<jobs::Scheduler>(*runner, *metadata_.client, led_shards, workers_);
   tasks::CacheExpiry::Options expiry{.period = config_.gc.cache_expiry,
@@ -67,15 +70,15 @@ Result<> BackgroundJobs::open() {
   const remotes::Content content(*storage_.catalog, *storage_.content, *runtime_.pool);
   replication_.add_to(*executor);
   comparison = std::make_unique<remotes::Comparison>(replication_, content, *runtime_.jobs_loop);
-  const std::string address = fmt::format("{}://{}:{}", runtime_.certificates->server() == nullptr ? "http" : "https",
-                                          config_.node.host, config_.proxy.port);
-  notifier = std::make_unique<remotes::Notifier>(remotes::Notifier::Options{.address = address}, *external_.endpoints,
+  const auto own = [this] { return sender(); };
+  notifier = std::make_unique<remotes::Notifier>(remotes::Notifier::Options{.sender = own}, *external_.endpoints,
                                                  *metadata_.client, *external_.client, led_shards, workers_,
                                                  *runtime_.jobs_loop);
-  pull_events =
-      std::make_unique<remotes::PullEvents>(remotes::PullEvents::Options{.address = address}, *external_.endpoints,
-                                            *external_.client, workers_, *runtime_.jobs_loop);
-  pulls = std::make_unique<Pulls>(*pull_notes, *pull_events, *metadata_.client, config_.gc.scanners);
+  pull_events = std::make_unique<remotes::PullEvents>(remotes::PullEvents::Options{.sender = own}, *external_.endpoints,
+                                                      *external_.client, workers_, *runtime_.jobs_loop);
+  pulls = std::make_unique<Pulls>(
+      Pulls::Deps{*pull_notes, *pull_record, *pull_events, *metadata_.client, runtime_.gate.get(), config_.gc.scanners},
+      workers_, *runtime_.jobs_loop);
   make_repair();
   make_backup();
   add_schedules();
@@ -88,6 +91,19 @@ Result<> BackgroundJobs::open() {
       {.name = "caches.sweep", .step = net::blocking_step(*runtime_.pool, sweep_caches), .every = kCacheSweepInterval});
   metadata_.set_listener(this);
   return {};
+}
+
+void BackgroundJobs::set_registry_names(std::vector<std::string> names) {
+  const std::scoped_lock lock(names_mutex_);
+  registry_names_ = std::move(names);
+}
+
+remotes::Sender BackgroundJobs::sender() const {
+  std::string host = config_.node.host;
+  if (config::is_loopback(host) || config::is_every_address(host))
+    if (std::string told = runtime_.own_address->told().text; !told.empty()) host = std::move(told);
+  const std::scoped_lock lock(names_mutex_);
+  return remotes::sender_of(registry_names_, host, config_.proxy.port, runtime_.certificates->server() != nullptr);
 }
 
 void BackgroundJobs::add_schedules() {
@@ -137,6 +153,7 @@ net::Task<void> BackgroundJobs::set_new_cluster_defaults() {
 
 net::Task<void> BackgroundJobs::clean_up(jobs::Run& run, kv::ShardId shard) const {
   if (shard == metadata_.shards.at(0)) KR_CO_CHECK(co_await scheduler->forget_unused());
+  KR_CO_CHECK(co_await tasks::expire_pulls(*metadata_.client, shard));
   co_return co_await leftovers->remove(run, shard);
 }
 

@@ -2,6 +2,7 @@
 // Work that no request waits for: write-back, the tasks of replication, repair, retention and garbage collection.
 
 #include <memory>
+#include <mutex>
 
 #include "src/node/backup/service.h"
 #include "src/node/blobs/upkeep/evictor.h"
@@ -27,9 +28,11 @@ class BackgroundJobs final : private ShardListener {
   BackgroundJobs(Runtime& runtime, ExternalServices& external, Metadata& metadata, Storage& storage)
       : runtime_(runtime), external_(external), metadata_(metadata), storage_(storage) {}
   Result<> open();
+  void set_registry_names(std::vector<std::string> names);
 
   jobs::Leadership led_shards;
   std::unique_ptr<tasks::PullNotes> pull_notes;
+  std::unique_ptr<tasks::PullRecord> pull_record;
   std::unique_ptr<jobs::Runner> runner;
   std::unique_ptr<jobs::Scheduler> scheduler;
   std::unique_ptr<tasks::BackendRepair> backend_repair;
@@ -53,6 +56,7 @@ class BackgroundJobs final : private ShardListener {
 
  private:
   void make_repair();
+  remotes::Sender sender() const;
   /// See tasks::Options::on_failure.
   bool task_failed(kv::ShardId shard, const metadata::state::TaskRow& task);
   void make_backup();
@@ -75,6 +79,8 @@ class BackgroundJobs final : private ShardListener {
   const config::NodeConfig& config_ = runtime_.config;
   remotes::Replication& replication_ = *storage_.replication;
   net::Workers& workers_ = runtime_.workers;
+  mutable std::mutex names_mutex_;
+  std::vector<std::string> registry_names_ = config_.registry.names;  // guarded by names_mutex_
   net::WorkerScope scope_{workers_, runtime_.jobs_loop->executor()};
 };
 

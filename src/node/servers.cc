@@ -49,8 +49,9 @@ Result<> Servers::open() {
   pause_relay_ =
       std::make_unique<PauseRelay>(external_.backends->pauses(), metadata_.nodes, runtime_.loops->at(0).executor());
   status_ = health_.status_deps(swarm_, agents_, outcomes_);
-  teams_ = std::make_unique<teams::Context>(*metadata_.teams, metadata_.nodes, agents_, *storage_.blobs,
-                                            storage_.manifest_reader());
+  teams_ = std::make_unique<teams::Context>(
+      *metadata_.teams, metadata_.nodes, agents_, *storage_.blobs, storage_.manifest_reader(), *storage_.catalog,
+      *jobs_.pull_record, [this](const std::string& label) { return metadata_.liveness->answers(label); });
   make_servers();
   proxy_server_->count_into(outcomes_);
   return {};
@@ -114,6 +115,7 @@ void Servers::stop_admin() { admin_server_->stop(std::chrono::milliseconds(200))
 void Servers::reload(const config::NodeConfig& config) {
   list_names(config);
   mirrors_->reload(config.registry);
+  jobs_.set_registry_names(config.registry.names);
   metadata_.teams->publish_blocks();  // Agents must learn that pull secrets now pass through.
   if (runtime_.renewal) runtime_.renewal->set_registry_names(config.registry.names);
   const std::scoped_lock lock(install_mutex_);

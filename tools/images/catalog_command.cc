@@ -94,17 +94,18 @@ Value list_document(const AdminSession& session, std::string_view schema, const 
   return session.document(schema, result, std::move(text));
 }
 
-std::string tag_age(const api::Tag& tag) {
+std::string age_of(const api::Text& when) {
   std::tm time{};
-  if (::strptime(tag.time.value_or("").c_str(), "%FT%T", &time) == nullptr) return "-";
+  if (::strptime(when.value_or("").c_str(), "%FT%T", &time) == nullptr) return "-";
   const std::time_t seconds = std::max<std::time_t>(std::time(nullptr) - ::timegm(&time), 0);
   return seconds < 60 ? fmt::format("{}s", seconds) : human_duration(static_cast<double>(seconds));
 }
 
 std::string tag_table(const std::vector<api::Tag>& tags) {
-  Rows rows{{"TAG", "DIGEST", "REV", "AGE", "BY"}};
+  Rows rows{{"TAG", "DIGEST", "REV", "AGE", "BY", "LAST PULLED"}};
   for (const api::Tag& tag : tags)
-    rows.push_back({tag.tag, tag.digest, std::to_string(tag.revision), tag_age(tag), tag.by.value_or("-")});
+    rows.push_back({tag.tag, tag.digest, std::to_string(tag.revision), age_of(tag.time), tag.by.value_or("-"),
+                    tag.last_pulled ? age_of(tag.last_pulled) + " ago" : "-"});
   return format_table(rows);
 }
 
@@ -178,7 +179,7 @@ Commands catalog_commands() {
           command_group("tag", "List, move and delete tags, and show their history"),
           command<list_tags, ListTagsArguments>("tag ls", "List the tags of a repository",
                                                 "Example:\n  kraken tag ls team/app --search rc"),
-          command<get_tag, TagArguments>("tag get", "Show a tag's digest and revision",
+          command<get_tag, TagArguments>("tag get", "Show a tag's digest, revision and last pull",
                                          "Example:\n  kraken tag get team/app:stable"),
           command<set_tag, SetTagArguments>("tag set", "Point a tag at an image of the same repository",
                                             "Example:\n  kraken tag set team/app:stable v2 --if-rev 41"),

@@ -139,6 +139,10 @@ Result<admin::GcLine> follow_collection(const AdminSession& cluster, const api::
   return parse_message<admin::GcLine>(totals);
 }
 
+std::string uploads_of(const admin::GcLine& plan) {
+  return plural(plan.uploads, "upload") + " through Uber Kraken's API that no manifest references";
+}
+
 Outcome collect_garbage(const api::Call<api::JobOutput>& start, bool is_plan, const AdminSession& cluster,
                         Printer& out) {
   const auto sum = follow_collection(cluster, start, &out);
@@ -146,6 +150,7 @@ Outcome collect_garbage(const api::Call<api::JobOutput>& start, bool is_plan, co
   std::string text;
   if (sum->manifests > 0) append_to(text, "{} deleted\n", plural(sum->manifests, "untagged manifest"));
   if (sum->untagged > 0) append_to(text, "{} would be deleted\n", plural(sum->untagged, "untagged image"));
+  if (sum->uploads > 0) append_to(text, "{} would be deleted\n", uploads_of(*sum));
   if (sum->deleted > 0) append_to(text, "{} could no longer be undeleted\n", plural(sum->deleted, "deleted image"));
   append_to(text, "{} {}\n", count_of(sum->blobs, sum->bytes), is_plan ? "would be deleted" : "deleted");
   if (sum->condemned > 0)
@@ -162,6 +167,7 @@ Result<bool> confirm_freeing(const api::Upkeep::Free& request, const AdminSessio
   KR_TRY(const admin::GcLine plan, follow_collection(cluster, api::kUpkeep.gc_plan_free(request), nullptr));
   if (request.untagged)
     fmt::print(stderr, "{} will be deleted, even if pulled by digest.\n", plural(plan.untagged, "untagged image"));
+  if (plan.uploads > 0) fmt::print(stderr, "{} will be deleted.\n", uploads_of(plan));
   fmt::print(stderr, "{} can then no longer be undeleted, and running pushes to {} may fail.\n",
              plural(plan.deleted, "deleted image"), pod_name(request.repositories));
   return confirm("Permanently delete " + count_of(plan.blobs, plan.bytes) + "?");
@@ -188,9 +194,11 @@ Commands gc_commands() {
       command<run_collection, CollectArguments>("gc run", "Run garbage collection now; nodes also run it automatically",
                                                 "Examples:\n  kraken gc run --dry-run\n\n"
                                                 "The `gc.hold` and `gc.grace` periods still apply."),
-      command<free_space, FreeArguments>("gc free", "Free the space of deleted images now, giving up undelete",
-                                         "Examples:\n  kraken gc free team-b/ci\n"
-                                         "  kraken gc free --untagged --dry-run 'team-a/**'"),
+      command<free_space, FreeArguments>(
+          "gc free", "Free the space of deleted images now, giving up undelete",
+          "Examples:\n  kraken gc free team-b/ci\n"
+          "  kraken gc free --untagged --dry-run 'team-a/**'\n\n"
+          "It also deletes uploads through Uber Kraken's API that no manifest references."),
       command<explain_blob, ExplainBlobArguments>("gc explain",
                                                   "Show what references a blob and when it will be deleted",
                                                   "Examples:\n  kraken gc explain sha256:4a3f...")};

@@ -1,10 +1,9 @@
-// kraken block, kraken unblock, kraken where
+// kraken block, kraken unblock
 
 #include <thread>
 
 #include "src/base/backoff.h"
 #include "tools/command.h"
-#include "tools/image_names.h"
 #include "tools/teams/team_output.h"
 
 namespace kraken::tools {
@@ -68,7 +67,7 @@ Outcome block_digest(const BlockArguments& arguments, const AdminSession& cluste
   return confirm_blocks(
       applied, "Blocked",
       "Container runtimes keep the copies that they have, and fall back to an upstream that they can reach.\n"
-      "`kraken where` lists the hosts that cache it.\n",
+      "`kraken where` lists the hosts that pulled it.\n",
       cluster);
 }
 
@@ -79,20 +78,6 @@ Outcome unblock_digest(const BlockedDigest& arguments, const AdminSession& clust
   return confirm_blocks(applied, "Unblocked", "", cluster);
 }
 
-Outcome show_whereabouts(const BlockedDigest& arguments, const AdminSession& cluster) {
-  KR_TRY(const auto found, cluster.call(api::kTeams.where({arguments.digest})));
-  std::string text = found.blocked.empty() ? "" : "Blocked: " + found.blocked + "\n";
-  const auto add = [&](const char* title, const teams::Names& names) {
-    text += fmt::format("{}:{}{}\n", title, names.empty() ? " none" : "\n  ", join_pod_names(names, "\n  "));
-  };
-  add("Repositories that have or recently had it", found.repositories);
-  add(found.more_tags ? "Tags (there may be more)" : "Tags", found.tags);
-  add("Deleted tags", found.deleted_tags);
-  add("Nodes", found.nodes);
-  add("Agents that cache it", found.agents);
-  return Outcome(cluster.document("where", found, text)).except_on(found.unanswered, "no response from: ");
-}
-
 }  // namespace
 
 Commands block_commands() {
@@ -100,9 +85,7 @@ Commands block_commands() {
                                                 "Refuse a digest everywhere, or list the blocks if given no arguments",
                                                 "Example:\n  kraken block sha256:4a3f... --reason CVE-2024-3094"),
           command<unblock_digest, BlockedDigest>("unblock", "Serve a blocked digest again",
-                                                 "Example:\n  kraken unblock sha256:4a3f..."),
-          command<show_whereabouts, BlockedDigest>("where", "List the repositories, tags and hosts that have a digest",
-                                                   "Example:\n  kraken where sha256:4a3f...")};
+                                                 "Example:\n  kraken unblock sha256:4a3f...")};
 }
 
 }  // namespace kraken::tools

@@ -4,7 +4,9 @@
 #include <deque>
 
 #include "http/errors.h"
+#include "http/url.h"
 #include "src/base/rng.h"
+#include "src/core/pull.h"
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"
 #include "src/registry/oci/answers.h"
@@ -149,9 +151,20 @@ net::Task<std::vector<net::HostPort>> Cluster::tell_all(api::Heartbeat report, s
 
 // --- the build-index
 
+void Cluster::set_host(const std::string& name, const std::string& address) {
+  const std::scoped_lock lock(host_mutex_);
+  host_ = fmt::format("name={}&address={}", http::query_escape(name), http::query_escape(address));
+}
+
+api::Request Cluster::with_host(api::Request pull) const {
+  const std::scoped_lock lock(host_mutex_);
+  if (!host_.empty()) pull.headers.add(kAgentHeader, host_);
+  return pull;
+}
+
 net::Task<Cluster::Tag> Cluster::ask_tag(std::string name, api::Call<api::TagReply> query, NodeRequest request) {
   request.key = key_of(name);
-  KR_CO_TRY(auto answer, co_await requests_.send(std::move(query), std::move(request)));
+  KR_CO_TRY(auto answer, co_await requests_.send(with_host(std::move(query)), std::move(request)));
   const auto stale = registry::stale_headers(answer.headers);
   if (answer.status == 404) co_return Tag{std::nullopt, stale};
   if (answer.status == 403 && answer.headers.has(http::kRefusedHeader))
@@ -285,7 +298,7 @@ net::Task<registry::Page> Cluster::catalog(std::string after, std::size_t count)
 net::Task<std::string> Cluster::manifest_type(Repository repository, Digest digest) {
   const auto& route = api::kStandardCalls.manifest_type;
   KR_CO_TRY(auto answer,
-            co_await requests_.send(route({.name = repository, .reference = digest, .is_pull = true}), {}));
+            co_await requests_.send(with_host(route({.name = repository, .reference = digest, .is_pull = true})), {}));
   if (answer.status == 404 && is_from_registry(answer))
     co_return fail(Code::kNotFound, "{} has no manifest {}", repository.str(), digest.str());
   auto type = route.read(std::move(answer), "manifest");

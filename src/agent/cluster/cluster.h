@@ -5,6 +5,7 @@
 #include <atomic>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
@@ -26,6 +27,8 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
   Cluster(http::Client& client, ClusterHosts hosts, net::Executor loop)
       : hosts_(std::move(hosts)), requests_(client, hosts_, std::move(loop)) {}
   void stop() { requests_.stop(); }
+  /// The nodes record this host's pulls under these, which are those of its heartbeats.
+  void set_host(const std::string& name, const std::string& address);
 
   /// Sends any call of src/api. Without a key it goes to the node of `tell`. kNotFound: the node lacks the route.
   template <class T>
@@ -134,6 +137,7 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
   void set_checks_pull_secrets(bool checks) { requests_.checks_pull_secrets = checks; }
 
  private:
+  api::Request with_host(api::Request pull) const;
   /// kUnavailable: the nodes have been silent for so long, and answer no probe now.
   net::Task<void> check_silence(Duration limit);
   net::Task<void> check_ready(http::Port port, std::string role);
@@ -143,6 +147,8 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
 
   ClusterHosts hosts_;
   NodeRequests requests_;
+  mutable std::mutex host_mutex_;
+  std::string host_;  // the value of kAgentHeader; guarded by host_mutex_
 };
 
 }  // namespace kraken::agent

@@ -9,6 +9,7 @@
 namespace kraken::agent {
 
 struct PullLog::Pull {
+  std::string repository;
   Digest digest;
   MonotonicTime start{};
   bool is_cached = false;
@@ -76,34 +77,35 @@ void PullLog::observe(std::uint64_t blob_bytes, bool failed, Duration took) {
   durations_[size][failed]->observe(in_seconds(took));
 }
 
-std::shared_ptr<PullLog::Pull> PullLog::add(const Digest& digest, MonotonicTime start, bool is_cached) {
-  auto pull = std::make_shared<Pull>(Pull{digest, start, is_cached});
+std::shared_ptr<PullLog::Pull> PullLog::add(const content::Checked& blob, MonotonicTime start, bool is_cached) {
+  auto pull = std::make_shared<Pull>(Pull{blob.permit.name(), blob.digest, start, is_cached});
   const std::scoped_lock lock(mutex_);
   if (pulls_.size() == kKept) pulls_.pop_front();
   pulls_.push_back(pull);
   return pull;
 }
 
-content::SourcePtr PullLog::track(const Digest& digest, MonotonicTime start, bool is_cached,
+content::SourcePtr PullLog::track(const content::Checked& blob, MonotonicTime start, bool is_cached,
                                   content::SourcePtr source) {
-  return std::make_unique<Timed>(*this, add(digest, start, is_cached), std::move(source));
+  return std::make_unique<Timed>(*this, add(blob, start, is_cached), std::move(source));
 }
 
-void PullLog::record_failure(const Digest& digest, MonotonicTime start, const Error& error) {
+void PullLog::record_failure(const content::Checked& blob, MonotonicTime start, const Error& error) {
   if (error.code == Code::kNotFound || error.code == Code::kDenied || error.code == Code::kCancelled) return;
-  const auto pull = add(digest, start, false);
+  const auto pull = add(blob, start, false);
   const std::scoped_lock lock(mutex_);
   pull->end = system_clock().monotonic();
   pull->error = error.to_string();
   observe(0, true, *pull->end - start);
 }
 
-admin::AgentPull PullLog::summary(std::string_view prefixes) const {
+admin::AgentPull PullLog::summary(std::string_view prefixes, std::string_view repository) const {
   // One request per blob: the latest, except that a cache hit does not hide the download before it.
   std::map<std::string, Pull> latest;
   {
     const std::scoped_lock lock(mutex_);
     for (const auto& pull : pulls_) {
+      if (!repository.empty() && pull->repository != repository) continue;
       Pull& known = latest.try_emplace(pull->digest.hex(), *pull).first->second;
       if (!pull->is_cached || known.is_cached || !known.error.empty() || !pull->error.empty()) known = *pull;
     }

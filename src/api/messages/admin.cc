@@ -59,8 +59,9 @@ std::uint64_t ClusterStatus::shards_to_repair() const {
 namespace kraken {
 
 KR_MESSAGES(admin::ClusterStatus, admin::NodeStatus, admin::RolloutStatus, admin::PeerSummary, admin::Events,
-            admin::Checks, admin::AgentPull, admin::Pulls, admin::SwarmLook, admin::RightsState, admin::NodeRepairStart,
-            admin::RepairStart, admin::NodeRepairProgress, admin::RepairProgress, admin::RepairPlan, admin::GcStatus,
-            admin::BlobExplanation, admin::GcLine, admin::PendingTasks, nlohmann::ordered_json)
+            admin::Checks, admin::AgentPull, admin::Pulls, admin::Fetches, admin::SwarmLook, admin::RightsState,
+            admin::NodeRepairStart, admin::RepairStart, admin::NodeRepairProgress, admin::RepairProgress,
+            admin::RepairPlan, admin::GcStatus, admin::BlobExplanation, admin::GcLine, admin::PendingTasks,
+            nlohmann::ordered_json)
 
 }  // namespace kraken

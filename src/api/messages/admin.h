@@ -51,16 +51,36 @@ struct AgentPull {
   std::string agent{}, error{};
   std::uint64_t blobs = 0, running = 0, bytes = 0, fetched_bytes = 0;
   double seconds = 0, network_seconds = 0, age_seconds = 0;
+  double upstream_seconds = 0;  // of `network_seconds`, while the nodes were still fetching the image; a node adds it
   void fields(this auto& s, auto each) {
-    KR_SPARSE(agent) KR_REQUIRED(error, blobs, running, bytes, fetched_bytes, seconds, network_seconds, age_seconds)
+    KR_SPARSE(agent)
+    KR_REQUIRED(error, blobs, running, bytes, fetched_bytes, seconds, network_seconds, age_seconds)
+        KR_SPARSE(upstream_seconds)
   }
 };
 
 struct Pulls {
-  std::uint64_t agents = 0, asked = 0;
+  std::uint64_t agents = 0, asked = 0;  // of the running agents that have pulled the image
   std::vector<AgentPull> pulls{};
   Strings unanswered{};
-  void fields(this auto& s, auto each) { KR_REQUIRED(unanswered, agents, pulls, asked) }
+  std::string digest{}, resolved_by{};
+  double lookup_seconds = 0;
+  std::string upstream{};  // the backend that the nodes have recently fetched from
+  Strings incomplete{};    // as in teams::Whereabouts
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(unanswered, agents, pulls, asked) KR_SPARSE(digest, resolved_by, lookup_seconds, upstream, incomplete)
+  }
+};
+
+/// A node's latest fetches of blobs from backends.
+struct Fetches {
+  struct Fetch {
+    std::string digest{}, backend{};
+    double began_s = 0, ended_s = 0;  // ago; the latter is 0 while it runs
+    void fields(this auto& s, auto each) { KR_REQUIRED(digest, backend, began_s, ended_s) }
+  };
+  std::vector<Fetch> fetches{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(fetches) }
 };
 
 struct SwarmLook {

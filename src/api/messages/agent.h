@@ -10,8 +10,9 @@
 namespace kraken::api {
 
 struct PulledBlobs {
-  std::string blobs{};  // prefixes of hexadecimal digests, separated by commas
-  void fields(this auto& s, auto each) { KR_ADDED(blobs) }
+  std::string blobs{};       // prefixes of hexadecimal digests, separated by commas
+  std::string repository{};  // empty: any
+  void fields(this auto& s, auto each) { KR_ADDED(blobs) KR_SPARSE(repository) }
 };
 
 struct CachedBlob {

@@ -46,8 +46,9 @@ struct Tag : TagChange {
   std::string repository{}, tag{}, digest{};
   std::uint64_t revision = 0;
   std::string origin{};
+  Text last_pulled{};  // its image, by any name
   void fields(this auto& s, auto each) {
-    KR_SPARSE(repository) KR_REQUIRED(tag, digest, revision) KR_ADDED(time, by, action, origin)
+    KR_SPARSE(repository) KR_REQUIRED(tag, digest, revision) KR_ADDED(time, by, action, origin, last_pulled)
   }
 };
 
@@ -80,8 +81,8 @@ struct TagHistory {
 struct UntaggedList {
   struct Image {
     std::string digest{};
-    Text time{};
-    void fields(this auto& s, auto each) { KR_REQUIRED(digest, time) }
+    Text time{}, last_pulled{};
+    void fields(this auto& s, auto each) { KR_REQUIRED(digest, time) KR_ADDED(last_pulled) }
   };
   std::string repository{};
   std::vector<Image> images{};

@@ -48,12 +48,25 @@ struct Blocks {
   void fields(this auto& s, auto each) { KR_REQUIRED(blocks, agents, unconfirmed, unanswered) }
 };
 
+/// A host's last pull of an image from one repository.
+struct HostPull {
+  std::string host{}, address{};  // the name is empty unless an agent has reported the pull
+  std::string repository{}, tag{}, digest{};
+  WallTime time{};
+  std::string state{};  // "cached", "not cached", "no answer", "not running" or "no agent"
+  void fields(this auto& s, auto each) { KR_REQUIRED(host, address, repository, tag, digest, time, state) }
+};
+
 struct Whereabouts {
   std::string digest{}, blocked{};
-  Names repositories{}, tags{}, deleted_tags{}, nodes{}, agents{}, unanswered{};
+  Names repositories{}, tags{}, deleted_tags{}, nodes{}, agents{};
+  Names unanswered{};  // agents and nodes, as "NAME: REASON"
   bool more_tags = false;
+  std::optional<std::vector<HostPull>> pulls{};  // newest first; none from a node that does not record them
+  Names incomplete{};                            // why `pulls` may lack some of the last 30 days
   void fields(this auto& s, auto each) {
-    KR_REQUIRED(digest, repositories, tags, more_tags, deleted_tags, nodes, agents, unanswered) KR_SPARSE(blocked)
+    KR_REQUIRED(digest, repositories, tags, more_tags, deleted_tags, nodes, agents, unanswered)
+    KR_SPARSE(blocked) KR_ADDED(pulls, incomplete)
   }
 };
 

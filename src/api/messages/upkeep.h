@@ -49,9 +49,10 @@ struct GcLine {
   std::uint64_t bytes = 0, blobs = 0, condemned = 0;
   std::uint64_t manifests = 0;              // that /gc/free has deleted
   std::uint64_t untagged = 0, deleted = 0;  // images in its dry run
+  std::uint64_t uploads = 0;                // of `blobs` in that run, those that were kept without a manifest
   void fields(this auto& s, auto each) {
     KR_SPARSE(digest) KR_REQUIRED(bytes) if (!s.digest.empty()) return;
-    KR_REQUIRED(blobs, condemned) KR_SPARSE(manifests, untagged, deleted)
+    KR_REQUIRED(blobs, condemned) KR_SPARSE(manifests, untagged, deleted, uploads)
   }
 };
 

@@ -93,6 +93,33 @@ std::shared_ptr<http::AuditEntry> Audit::entry(config::Access::Audit settings, c
   return std::make_shared<Entry>(*this, std::move(settings), std::move(fields));
 }
 
+net::Task<void> Audit::add_pulls(config::Access::Audit settings, std::span<const TimedPull> pulls) {
+  if (settings.file.empty() || !settings.pulls) co_return Result<>();
+  auto write = [this, path = std::move(settings.file), pulls = std::vector(pulls.begin(), pulls.end())] {
+    std::string lines;
+    for (const auto& [pull, time] : pulls) {
+      const RequestInfo& request = pull.request;
+      ordered_json fields{{"time", time.time_since_epoch() / std::chrono::milliseconds(1)},
+                          {"node", node_},
+                          {"request", request.id},
+                          {"who", request.subject},
+                          {"from", request.address},
+                          {"verb", "pull"},
+                          {"repository", pull.repository.str()},
+                          {"digest", pull.digest.str()},
+                          {"phase", "pull"}};
+      if (pull.tag) fields["tag"] = pull.tag->str();
+      if (!request.agent.empty()) fields["host"] = request.agent;
+      lines += fields.dump(-1, ' ', true, ordered_json::error_handler_t::replace) + "\n";
+    }
+    auto outcome = append(path, std::move(lines), false);
+    report(outcome);
+    if (!outcome) log::error("access.audit_lost", "pulls={} error=\"{}\"", pulls.size(), outcome.error().detail);
+    return outcome;
+  };
+  co_return co_await pool_.run(std::move(write));
+}
+
 Result<> Audit::append(const std::string& path, std::string line, bool syncs) {
   KR_TRY(const UniqueFd fd, file::open(path, O_WRONLY | O_APPEND | O_CREAT, kOwnerAndGroup));
   {

@@ -5,10 +5,12 @@
 
 #include <memory>
 #include <mutex>
+#include <span>
 #include <string>
 
 #include "config/access.h"
 #include "http/rules.h"
+#include "src/core/pull.h"
 #include "src/net/file_pool.h"
 #include "src/node/access/authenticator.h"
 
@@ -17,6 +19,11 @@ namespace kraken::access {
 /// Why the log cannot be written, judging by permissions and free space. Creates nothing. Blocks.
 Result<> check_audit_file(const std::string& path);
 
+struct TimedPull {
+  Pull pull;
+  WallTime time;
+};
+
 class Audit {
  public:
   /// `node` is this node's identity. `pool` outlives the log, and the log its entries.
@@ -24,6 +31,9 @@ class Audit {
 
   std::shared_ptr<http::AuditEntry> entry(config::Access::Audit settings, const http::Operation& operation,
                                           const Caller& caller, const Source& source);
+
+  /// Writes a line for each, if the settings ask for pulls.
+  net::Task<void> add_pulls(config::Access::Audit settings, std::span<const TimedPull> pulls);
 
   /// Updates `problem` without writing a line. Blocks.
   void probe(const std::string& path);

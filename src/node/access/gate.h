@@ -43,6 +43,7 @@ class Gate {
   /// Sets the operation's subject, permissions and audit entry. kUnavailable until `share` was called, except for nodes
   /// and public routes.
   net::Task<http::Refusal> judge(http::Operation& operation, Source source);
+  net::Task<> audit_pulls(std::span<const TimedPull> pulls) { return audit_.add_pulls(policy()->config.audit, pulls); }
   /// The repository patterns that the caller may list. REQUIRES: `judge` admitted the request.
   net::Task<std::vector<std::string>> listable(const http::Operation& operation, Source source);
 

@@ -5,21 +5,14 @@
 #include "consensus/group/node.h"
 #include "src/api/admin.h"
 #include "src/api/binder.h"
-#include "src/api/uber.h"
 #include "src/base/events.h"
 #include "src/base/human.h"
 #include "src/net/deadline.h"
-#include "src/net/parallel.h"
 #include "src/node/health/peer_watch.h"
 #include "src/node/metadata/client.h"
-#include "src/node/peers/agents.h"
 
 namespace kraken::admin {
 namespace {
-
-constexpr std::size_t kRequestsAtOnce = 128;
-constexpr Duration kAgentTimeout = std::chrono::seconds(2);
-constexpr std::size_t kAgentsAskedMax = 2 * kRequestsAtOnce;  // per node; two rounds fit into the timeout of a call
 
 net::Task<Events> latest_events(bool of_this_node, const StatusDeps& deps, api::Limit request) {
   if (request.limit == 0) co_return fail(Code::kInvalidArgument, "limit must be a positive number");
@@ -66,43 +59,6 @@ net::Task<Checks> all_checks(const StatusDeps& deps) {
   co_return all;
 }
 
-net::Task<Pulls> own_pulls(const StatusDeps& deps, api::Status::OfPulls request) {
-  if (request.blobs.empty() || request.blobs.find_first_not_of("0123456789abcdef,") != std::string::npos)
-    co_return fail(Code::kInvalidArgument, "blobs must be a comma-separated list of hexadecimal digest prefixes");
-  const auto call = api::kAgentApi.pulls({request.blobs});
-  std::vector<AgentSeen> agents = agents_seen(deps);
-  std::erase_if(agents, [&](const AgentSeen& agent) { return !agent.name.starts_with(request.agent); });
-  Pulls out{.agents = agents.size(), .asked = std::min(agents.size(), kAgentsAskedMax)};
-  agents.resize(out.asked);
-  std::vector<net::Task<AgentPull>> requests;
-  for (const AgentSeen& agent : agents)
-    requests.push_back(net::with_deadline(kAgentTimeout, deps.fleet->call({agent.address, agent.port}, call)));
-  const auto pulls = co_await net::parallel(std::move(requests), kRequestsAtOnce);
-  for (std::size_t i = 0; i < agents.size(); ++i) {
-    const Result<AgentPull>& pull = pulls[i];
-    if (!pull) {
-      out.unanswered.push_back(agents[i].name + ": " + pull.error().detail);
-    } else if (pull->blobs > 0) {
-      out.pulls.emplace_back(*pull).agent = agents[i].name;
-    }
-  }
-  co_return out;
-}
-
-net::Task<Pulls> all_pulls(const StatusDeps& deps, api::Status::OfPulls request) {
-  KR_CO_TRY(const auto answers,
-            co_await deps.nodes->call_all(api::kStatus.node_pulls(request), own_pulls(deps, request)));
-  if (answers.errors.contains(deps.self)) co_return std::unexpected(answers.errors.at(deps.self));
-  Pulls all{.unanswered = answers.unanswered()};
-  for (const Pulls& node : answers.values) {
-    all.agents += node.agents;
-    all.asked += node.asked;
-    std::ranges::copy(node.pulls, std::back_inserter(all.pulls));
-    std::ranges::copy(node.unanswered, std::back_inserter(all.unanswered));
-  }
-  co_return all;
-}
-
 }  // namespace
 
 void add_diagnosis_routes(http::Router& router, const StatusDeps& deps) {
@@ -111,8 +67,6 @@ void add_diagnosis_routes(http::Router& router, const StatusDeps& deps) {
   serve(api::kStatus.node_events, std::bind_front(latest_events, true));
   serve(api::kStatus.check, all_checks);
   serve(api::kStatus.check_node, own_check);
-  serve(api::kStatus.pulls, all_pulls);
-  serve(api::kStatus.node_pulls, own_pulls);
   serve(api::kStatus.peer,
         [](const StatusDeps& node, api::Status::OfAgents of) { return peer_summary(node, of.agents); });
 }

@@ -1,5 +1,5 @@
 #pragma once
-// The routes behind `kraken events`, `health` and `explain pull`. Each asks all nodes, or this one with ?scope=node.
+// The routes behind `kraken events` and `health`. Each asks all nodes, or this one with ?scope=node.
 // Threads: handlers run on any loop. `deps` outlives the server.
 
 #include "src/node/health/status.h"

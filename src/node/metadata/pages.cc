@@ -41,6 +41,13 @@ bool turn_page(state::ListGarbage& query, const state::GarbageAnswer& page) {
   return true;
 }
 
+bool turn_page(state::ListHostPulls& query, const state::HostPullsAnswer& page) {
+  if (page.pulls.size() < state::kPageMax) return false;
+  query.after_repository = page.pulls.back().image.repository;
+  query.after_host = page.pulls.back().host;
+  return true;
+}
+
 bool turn_page(state::ListLeftovers& query, const state::LeftoversAnswer& page) {
   query.from = page.next;
   return !page.next.empty();
@@ -100,6 +107,8 @@ template class Pages<state::ListDeletedReferrers>;
 template class Pages<state::ListDeletedTags>;
 template class Pages<state::ListElsewhere>;
 template class Pages<state::ListGarbage>;
+template class Pages<state::ListHostPulls>;
+template class Pages<state::ListKeptUploads>;
 template class Pages<state::ListLeftovers>;
 template class Pages<state::ListManifests>;
 template class Pages<state::ListPeers>;

@@ -54,6 +54,7 @@ inline Pages<state::ListTags> tag_pages(Client& client, const Repository& reposi
 
 inline auto& rows_of(state::DeletedTagsAnswer& page) { return page.tags; }
 inline auto& rows_of(state::GarbageAnswer& page) { return page.sums; }
+inline auto& rows_of(state::KeptUploadsAnswer& page) { return page.uploads; }
 inline auto& rows_of(state::PulledAnswer& page) { return page.tags; }
 inline auto& rows_of(state::ReferrersAnswer& page) { return page.referrers; }
 inline auto& rows_of(state::SettingsAnswer& page) { return page.settings; }

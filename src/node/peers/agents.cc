@@ -63,8 +63,9 @@ net::Task<http::Answer> fetch_from_agent(http::Client& client, api::AgentAddress
   co_return http::Answer{response.status, std::move(response.headers), std::move(body)};
 }
 
-net::Task<Fleet> Agents::list() const {
-  KR_CO_TRY(const auto nodes, co_await deps_.nodes.call_all(api::kStatus.node_agents(), ready(deps_.own())));
+net::Task<Fleet> Agents::list(Broadcast broadcast) const {
+  KR_CO_TRY(const auto nodes,
+            co_await deps_.nodes.call_all(api::kStatus.node_agents(), ready(deps_.own()), std::move(broadcast)));
   Fleet all{.unanswered = nodes.unanswered()};
   for (const Fleet& node : nodes.values) all.agents.insert(all.agents.end(), node.agents.begin(), node.agents.end());
   // An agent that has changed nodes is known to both for a while.

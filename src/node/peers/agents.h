@@ -37,7 +37,7 @@ class Agents {
 
   explicit Agents(Deps deps) : deps_(std::move(deps)) {}
 
-  net::Task<admin::Fleet> list() const;
+  net::Task<admin::Fleet> list(Broadcast broadcast = {}) const;
   /// Checks that no agent would be left out when a rollout ends plaintext, if nothing else holds that rollout up.
   /// kConflict names such agents, and kUnavailable the nodes that did not list theirs.
   net::Task<> check_for_rollout(const group::Node& groups) const;

@@ -30,7 +30,7 @@ Result<EndpointClient> EndpointClient::make(const Endpoint& endpoint, http::Clie
   return made;
 }
 
-net::Task<void> EndpointClient::send(std::span<const Event> events, const std::string& address) {
+net::Task<void> EndpointClient::send(std::span<const Event> events, Sender sender) {
   if (url_.scheme == "https" && tls_ == nullptr) {  // here, so that a missing file is reported and retried
     KR_CO_TRY(auto clients, backend::tls_clients(endpoint_->settings.tls, {}));
     tls_ = std::move(clients.own);
@@ -43,7 +43,7 @@ net::Task<void> EndpointClient::send(std::span<const Event> events, const std::s
   request.target = url_.target;
   request.headers.set("Content-Type", std::string(kEventsMediaType));
   for (const auto& [name, value] : endpoint_->settings.headers) request.headers.set(name, value);
-  request.body = envelope_of(events, address);
+  request.body = envelope_of(events, sender);
   request.timeout = endpoint_->settings.timeout;
   KR_CO_TRY(auto answer, co_await client_->send(std::move(request)));
   // Only the status counts.

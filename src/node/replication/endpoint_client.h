@@ -22,7 +22,7 @@ class EndpointClient {
 
   const Endpoint& endpoint() const { return *endpoint_; }
   /// Tells it of these, in one request. Any answer but 2xx is kDenied: it has heard of none.
-  net::Task<void> send(std::span<const Event> events, const std::string& address);
+  net::Task<void> send(std::span<const Event> events, Sender sender);
   /// So much later it may be tried again.
   Duration failed(const Error& error);
   /// It will never hear of an event.

@@ -29,11 +29,19 @@ struct Event {
   RequestInfo request = {};
 };
 
+/// Both as others can reach them.
+struct Sender {
+  std::string registry;  // as a URL begins: "https://registry.example.com"
+  std::string node;      // HOST:PORT
+};
+/// Prefers the first of `names` (registry.names) that is not local to this node's own address.
+Sender sender_of(const std::vector<std::string>& names, const std::string& host, std::uint16_t port, bool has_tls);
+
 /// What follows the endpoint in a task's target (docs/formats/metadata.md).
 std::string encode_request(const RequestInfo& request);
 RequestInfo decode_request(std::string_view target);
 
-/// The body of a request with these. `address`: of this node's registry, as a URL begins.
-std::string envelope_of(std::span<const Event> events, const std::string& address);
+/// The body of a request with these.
+std::string envelope_of(std::span<const Event> events, const Sender& sender);
 
 }  // namespace kraken::remotes

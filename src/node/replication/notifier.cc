@@ -165,7 +165,7 @@ net::Task<void> Notifier::Impl::send(Lane& lane, ShardId shard, const Task& task
       told.size = found.row->size;
     }
   }
-  co_return co_await lane.client.send({&told, 1}, options.address);
+  co_return co_await lane.client.send({&told, 1}, options.sender());
 }
 
 net::Task<void> Notifier::Impl::finish(ShardId shard, const Task& task) const {

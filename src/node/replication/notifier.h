@@ -4,6 +4,7 @@
 //
 // Threads: one loop; `wake` from any. Lifetime: the Workers stop before the references go.
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -11,6 +12,7 @@
 #include "src/net/loop.h"
 #include "src/node/metadata/client.h"
 #include "src/node/replication/endpoints.h"
+#include "src/node/replication/event.h"
 #include "src/node/work/leadership.h"
 
 namespace kraken::remotes {
@@ -18,7 +20,7 @@ namespace kraken::remotes {
 class Notifier {
  public:
   struct Options {
-    std::string address;  // of this node's registry, as a URL begins: "http://10.0.0.1:15000"
+    std::function<Sender()> sender;
     Duration look_interval = std::chrono::seconds(30);  // a led shard is read at least this often
     Duration retry = std::chrono::seconds(1);           // after a failure, until there are `threshold` in a row
     Duration keep = std::chrono::hours(24 * 7);

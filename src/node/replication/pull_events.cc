@@ -35,11 +35,11 @@ PullEvents::PullEvents(Options options, const Endpoints& endpoints, http::Client
 
 PullEvents::~PullEvents() = default;
 
-void PullEvents::add(const Pull& pull) {
+void PullEvents::add(const Pull& pull, WallTime time) {
   for (const auto& lane : lanes_) {
     if (!lane->client.endpoint().hears(pull)) continue;
     Event event{.id = fmt::format("{}.{}", run_, ++count_),
-                .happened = system_clock().wall(),
+                .happened = time,
                 .action = Action::kPull,
                 .repository = pull.repository,
                 .tag = pull.tag,
@@ -73,7 +73,7 @@ net::Task<void> PullEvents::tell(Lane& lane) {
       events.assign(lane.waiting.begin(), lane.waiting.begin() + static_cast<std::ptrdiff_t>(count));
     }
     if (events.empty()) co_return Result<>{};
-    KR_CO_CHECK(co_await lane.client.send(events, options_.address));
+    KR_CO_CHECK(co_await lane.client.send(events, options_.sender()));
     const std::scoped_lock lock(lane.mutex);
     lane.waiting.erase(lane.waiting.begin(), lane.waiting.begin() + static_cast<std::ptrdiff_t>(events.size()));
   }

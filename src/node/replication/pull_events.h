@@ -5,6 +5,7 @@
 // Threads: `add` from any. Lifetime: the Workers stop before the references go; what waits then is lost.
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -14,13 +15,14 @@
 #include "src/net/loop.h"
 #include "src/net/workers.h"
 #include "src/node/replication/endpoints.h"
+#include "src/node/replication/event.h"
 
 namespace kraken::remotes {
 
 class PullEvents {
  public:
   struct Options {
-    std::string address;                          // of this node's registry, as a URL begins: "http://10.0.0.1:15000"
+    std::function<Sender()> sender;
     Duration interval = std::chrono::seconds(1);  // between requests, unless there is more than fits into one
     Duration retry = std::chrono::seconds(1);     // after a failure, until there are `threshold` in a row
     std::size_t together_max = 100;               // events in a request
@@ -31,7 +33,9 @@ class PullEvents {
   PullEvents(const PullEvents&) = delete;
   PullEvents& operator=(const PullEvents&) = delete;
 
-  void add(const Pull& pull);
+  /// Whether any endpoint asks for pulls.
+  bool are_wanted() const { return !lanes_.empty(); }
+  void add(const Pull& pull, WallTime time = system_clock().wall());
 
  private:
   struct Lane;

@@ -39,6 +39,7 @@ void add_routes(http::Router& router, Context& context) {
   add_block_routes(serve);
   add_usage_routes(serve);
   add_retention_routes(serve);
+  add_pull_routes(serve);
   serve(api::kTeams.where, find_digest);
   serve(api::kTeams.catch_up, catch_up);
   add_secret_routes(router, context);

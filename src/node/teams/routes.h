@@ -7,6 +7,7 @@
 #include "src/node/peers/agents.h"
 #include "src/node/teams/service.h"
 #include "src/node/teams/usage_report.h"
+#include "src/node/upkeep/pull_record.h"
 
 namespace kraken::teams {
 
@@ -16,6 +17,9 @@ struct Context {
   const peers::Agents& agents;
   blobs::Service& blobs;
   catalog::ManifestReader read_manifest;
+  catalog::Catalog& catalog;
+  tasks::PullRecord& pulls;
+  std::function<bool(const std::string& label)> answers;  // whether a node has just been heard of
   metadata::Client& metadata = service.deps.metadata;
   UsageReporter reporter{service, nodes};
 };
@@ -31,7 +35,8 @@ void add_usage_routes(const Binder& serve);
 void add_retention_routes(const Binder& serve);
 /// Also before the cluster version of the others.
 void add_secret_routes(http::Router& router, Context& context);
-net::Task<Whereabouts> find_digest(Context& context, api::ByDigest request);
+net::Task<Whereabouts> find_digest(Context& context, const http::RequestHead& head, api::ByDigest request);
+void add_pull_routes(const Binder& serve);
 
 /// `text` may be a SHA-512, or lack its algorithm.
 net::Task<Digest> digest_parameter(Context& context, std::string text);

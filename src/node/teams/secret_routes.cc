@@ -15,7 +15,8 @@ net::Task<access::SecretVerdict> review_secret(Context& context, access::SecretR
   co_return co_await context.service.pull_secrets.review(std::move(request));
 }
 
-net::Task<NameList> list_lent_secrets(Context& context, const http::RequestHead& head, api::Teams::Lender request) {
+net::Task<NameList> list_lent_secrets(Context& context, const http::RequestHead& head,
+                                      api::Teams::OfRepository request) {
   if (!context.service.pull_secrets.is_on()) co_return NameList();
   if (head.permits) co_return fail(Code::kDenied, "only nodes get pull secrets");
   co_return NameList{context.service.deps.backends->secrets().of(request.repository)};

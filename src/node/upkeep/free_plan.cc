@@ -27,8 +27,11 @@ net::Task<std::optional<std::uint64_t>> FreePlan::freed_bytes(Digest digest) {
   // Those of cached images count too. Only the first are listed, so they do not replace the test above.
   KR_CO_TRY(const auto needs, co_await metadata_.blobs.get_needs(digest));
   const auto stays = [&](const auto& ref) { return !manifests_.contains({ref.repository, ref.manifest}); };
-  if (!needs.row || needs.row->state == metadata::BlobState::kArriving ||
-      (needs.collection && needs.collection->is_kept) || std::ranges::any_of(needs.refs, stays))
+  // A kept blob goes with its last reference.
+  const bool is_kept =
+      needs.collection && needs.collection->is_kept && needs.refs.empty() && !uploads_.contains(digest);
+  if (!needs.row || needs.row->state == metadata::BlobState::kArriving || is_kept ||
+      std::ranges::any_of(needs.refs, stays))
     co_return std::nullopt;
   for (const auto& user : users) losers_.insert(user.repository);
   co_return needs.row->size;
@@ -48,6 +51,14 @@ net::Task<> FreePlan::pass_on(std::vector<Digest> candidates, DuePage freed) {
     page.back().task.row.digest = candidates[i];
   }
   co_return co_await freed(std::move(page));
+}
+
+net::Task<> FreePlan::each_upload(metadata::ShardId shard, DuePage freed) {
+  KR_CO_TRY(const auto uploads, co_await kept_uploads(metadata_, shard, pattern_));
+  std::vector<Digest> digests;
+  for (const auto& upload : uploads) digests.push_back(upload.digest);
+  uploads_.insert(digests.begin(), digests.end());
+  co_return co_await pass_on(std::move(digests), std::move(freed));
 }
 
 net::Task<> FreePlan::each_blob(metadata::ShardId shard, DuePage freed) {

@@ -15,7 +15,9 @@ class FreePlan {
 
   /// Plans to delete the repository's untagged images, and returns them.
   net::Task<std::vector<Digest>> add_untagged(Repository repository);
-  /// Passes on the shard's blobs that would be deleted, those of the untagged images too.
+  /// Passes on the shard's kept uploads that would be deleted.
+  net::Task<> each_upload(metadata::ShardId shard, DuePage freed);
+  /// Passes on the shard's other blobs that would be deleted, those of the untagged images too.
   net::Task<> each_blob(metadata::ShardId shard, DuePage freed);
   /// Those of `kraken repo deleted` that could then no longer be undeleted.
   net::Task<std::vector<metadata::state::NamedManifest>> deleted_images();
@@ -31,6 +33,7 @@ class FreePlan {
   const RepositoryPattern pattern_;
   std::set<Name> manifests_, released_;  // as in Untagged
   std::map<metadata::ShardId, std::set<Digest>> released_by_shard_;
+  std::set<Digest> uploads_;
   std::set<Repository> losers_;  // of a blob
 };
 

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "src/net/parallel.h"
+#include "src/node/blobs/backends/backing.h"
 #include "src/node/metadata/pages.h"
 #include "src/node/metadata/state/mutants.h"
 
@@ -38,15 +39,29 @@ net::Task<void> shorten_hold(metadata::Client& metadata, Digest digest, Duration
   co_return Result<>();
 }
 
+/// Returns false if no other repository has the blob.
+net::Task<bool> leave_to_others(metadata::Client& metadata, Digest digest, const RepositoryPattern& pattern) {
+  KR_CO_TRY(const auto users, co_await metadata.blobs.get_users(digest));
+  if (is_only_in(pattern, users)) co_return false;
+  for (const auto& user : users)
+    if (pattern.matches(user.repository))
+      KR_CO_CHECK(co_await metadata.propose(metadata::state::Disown{digest, user.repository}));
+  co_return true;
+}
+
+net::Task<void> release_upload(metadata::Client& metadata, metadata::state::KeptUpload upload,
+                               const RepositoryPattern& pattern) {
+  KR_CO_TRY(const bool is_shared, co_await leave_to_others(metadata, upload.digest, pattern));
+  if (is_shared) co_return Result<>();
+  const metadata::state::ReleaseUpload command{upload.digest, upload.repository, metadata.options().hold};
+  KR_CO_CHECK(co_await metadata.propose(command));
+  co_return Result<>();
+}
+
 net::Task<void> end_hold_if_only_in(metadata::Client& metadata, Digest digest, const RepositoryPattern& pattern,
                                     std::set<Digest>& ended) {
-  KR_CO_TRY(const auto users, co_await metadata.blobs.get_users(digest));
-  if (!is_only_in(pattern, users)) {
-    for (const auto& user : users)
-      if (pattern.matches(user.repository))
-        KR_CO_CHECK(co_await metadata.propose(metadata::state::Disown{digest, user.repository}));
-    co_return Result<>();
-  }
+  KR_CO_TRY(const bool is_shared, co_await leave_to_others(metadata, digest, pattern));
+  if (is_shared) co_return Result<>();
   ended.insert(digest);
   co_return co_await shorten_hold(metadata, digest, {});
 }
@@ -85,9 +100,28 @@ net::Task<void> await_released(metadata::Client& metadata, metadata::ShardId sha
   co_return fail(Code::kUnavailable, "deleted images still hold their blobs; see `kraken task ls`");
 }
 
+net::Task<std::vector<metadata::state::KeptUpload>> kept_uploads(metadata::Client& metadata, metadata::ShardId shard,
+                                                                 RepositoryPattern pattern) {
+  std::vector<metadata::state::KeptUpload> found;
+  if (!metadata.is_upgrade_finished()) co_return found;
+  const auto add = [&](metadata::state::KeptUpload& upload) {
+    // `kraken repair images` gives a recovered blob back to its images.
+    if (pattern.matches(upload.repository) && upload.repository.str() != blobs::kRecoveredRepository)
+      found.push_back(std::move(upload));
+  };
+  const metadata::Pages pages(metadata, shard, metadata::state::ListKeptUploads(), Read::kLinearizable);
+  KR_CO_CHECK(co_await for_each_row(pages, add));
+  co_return found;
+}
+
 net::Task<void> free_now(metadata::Client& metadata, metadata::ShardId shard, RepositoryPattern pattern,
                          Collector collector, DuePage freed) {
   constexpr int kPassesMax = 4;  // one condemns and one deletes, unless the shard's leader takes the task meanwhile
+  KR_CO_TRY(const auto uploads, co_await kept_uploads(metadata, shard, pattern));
+  std::vector<net::Task<>> releases;
+  releases.reserve(uploads.size());
+  for (const auto& upload : uploads) releases.push_back(release_upload(metadata, upload, pattern));
+  for (const auto& done : co_await net::parallel(std::move(releases), kAtOnce)) KR_CO_CHECK(done);
   for (metadata::Pages pages(metadata, shard, metadata::state::ListUnneeded(), Read::kLinearizable);
        pages.has_next();) {
     const metadata::state::ListUnneeded query = pages.query();

@@ -26,8 +26,12 @@ net::Task<void> apply_hold(metadata::Client& metadata, metadata::ShardId shard);
 net::Task<void> await_released(metadata::Client& metadata, metadata::ShardId shard);
 /// Whether only matching repositories have a blob with these users.
 bool is_only_in(const RepositoryPattern& pattern, const std::vector<metadata::state::BlobUser>& users);
-/// Deletes the shard's garbage that only matching repositories had, without hold or grace, and leaves the rest of
-/// theirs to the other repositories. `collector` must apply no grace.
+/// The shard's uploads through Uber Kraken's API that no manifest references, and that count for matching repositories.
+/// There are none until the upgrade is finished.
+net::Task<std::vector<metadata::state::KeptUpload>> kept_uploads(metadata::Client& metadata, metadata::ShardId shard,
+                                                                 RepositoryPattern pattern);
+/// Deletes the shard's garbage and kept uploads that only matching repositories had, without hold or grace, and leaves
+/// the rest of theirs to the other repositories. `collector` must apply no grace.
 net::Task<void> free_now(metadata::Client& metadata, metadata::ShardId shard, RepositoryPattern pattern,
                          Collector collector, DuePage freed);
 /// What the shard's leader would do with them. Those that it did; a push or another node may have been quicker.

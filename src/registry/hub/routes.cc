@@ -7,6 +7,7 @@
 #include "src/registry/hub/names.h"
 #include "src/registry/hub/revisions.h"
 #include "src/registry/oci/answers.h"
+#include "src/registry/oci/pull_report.h"
 
 namespace kraken::hub {
 namespace {
@@ -47,7 +48,7 @@ class View {
     if (is_auth_check && (found->revision || found->state == ImportState::kNoRevision))
       co_return co_await exchange.reply(200, {}, "OK");
     if (!found->revision) co_return co_await registry::send(exchange, not_available(request, found->state));
-    note_use(request, *found->revision);
+    note_use(exchange.request(), request, *found->revision);
     if (is_for_file(request)) co_return co_await serve_file(exchange, *permit, request, *found);
     auto answer = co_await api_response(exchange, *permit, request, *found->revision);
     if (answer && found->stale) registry::add_stale_headers(answer->headers, *found->stale);
@@ -82,7 +83,7 @@ class View {
     KR_CO_CHECK(store_.check(permit, found.revision->manifest));
     const artifact::File* const file = found.revision->content->find(request.path);
     if (file == nullptr || !found.revision->is_listing || !is_for_file(request)) co_return found;
-    note_use(request, *found.revision);
+    note_use(head, request, *found.revision);
     KR_CO_TRY(auto of_file, co_await revisions_.find_file(permit, request, *found.revision, *file));
     registry::add_staleness(of_file.stale, found.stale);
     co_return of_file;
@@ -149,13 +150,18 @@ class View {
     co_return co_await store_.open(std::move(permit), digest);
   }
 
-  /// For retention rules and cache expiry.
-  void note_use(const Request& request, const Revision& revision) const {
+  /// For retention rules, cache expiry and the record of pulls.
+  void note_use(const http::RequestHead& head, const Request& request, const Revision& revision) const {
     registry::PullListener* const pulls = deps_.registry.pulls;
     if (pulls == nullptr) return;
-    pulls->served(request.repository, revision.manifest);
-    if (revision.content->hub_part.empty() && request.revision != revision.commit)
-      pulls->resolved({request.repository, tag_of(request.revision).value()});
+    Pull pull{.repository = request.repository,
+              .tag = std::nullopt,
+              .digest = revision.manifest,
+              .request = registry::puller_of(head)};
+    pulls->checked(pull);
+    if (!revision.content->hub_part.empty() || request.revision == revision.commit) return;
+    pull.tag = tag_of(request.revision).value();
+    pulls->checked(pull);
   }
 
   const Deps deps_;

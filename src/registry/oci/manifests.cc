@@ -7,6 +7,7 @@
 #include "src/base/text.h"
 #include "src/core/manifest_json.h"
 #include "src/registry/oci/handlers.h"
+#include "src/registry/oci/pull_report.h"
 #include "src/registry/oci/pushers.h"
 
 namespace kraken::registry {
@@ -127,11 +128,11 @@ net::Task<> Handlers::get_manifest(http::Exchange& exchange, Repository reposito
   if (content->stale) add_stale_headers(headers, *content->stale);
   const int status = status_of_read(exchange.request().headers, {content->digest, content->revision});
   // Also what the client has already: it is in use.
-  const bool is_use = !is_head || content->is_cached || exchange.request().headers.has(kPullHeader);
-  if (interfaces_.pulls != nullptr && is_use && status != 412) {
+  const bool is_pull = !is_head || exchange.request().headers.has(kPullHeader);
+  if (interfaces_.pulls != nullptr && (is_pull || content->is_cached) && status != 412) {
     const Pull pull{.repository = repository, .tag = tag == nullptr ? std::nullopt : std::optional(*tag), .digest = content->digest,
-                    .media_type = content->media_type, .size = content->body.size(), .request = http::info_of(exchange.request())};
-    is_head ? interfaces_.pulls->checked(pull) : interfaces_.pulls->pulled(pull);
+                    .media_type = content->media_type, .size = content->body.size(), .request = puller_of(exchange.request())};
+    is_pull ? interfaces_.pulls->pulled(pull) : interfaces_.pulls->checked(pull);
   }
   if (status != 200) co_return co_await exchange.reply(status, std::move(headers), "");
   co_return co_await exchange.reply(200, std::move(headers), std::move(content->body));

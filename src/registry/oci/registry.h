@@ -236,13 +236,10 @@ class Replicas {
 class PullListener {
  public:
   virtual ~PullListener() = default;
+  /// A client has got the manifest here, or an agent has asked about it for one of its clients.
   virtual void pulled(const Pull& pull) = 0;
-  /// An agent was told what the tag names: it gets the manifest from whoever has it.
-  virtual void resolved(const QualifiedTag& tag) = 0;
-  /// A HEAD that stands for a pull: it has kPullHeader, or the manifest is cached from an upstream.
+  /// A use that is no event: the HEAD of a manifest that is cached from an upstream, or a read of a model's revision.
   virtual void checked(const Pull& /*pull*/) {}
-  /// A model's revision was read.
-  virtual void served(const Repository& /*repository*/, const Digest& /*manifest*/) {}
 };
 
 /// Resolves containerd's `?ns=HOST`.

@@ -7,6 +7,7 @@
 
 #include "src/base/problems.h"
 #include "src/base/ttl_cache.h"
+#include "src/node/blobs/backends/fetch_log.h"
 #include "src/node/blobs/backends/turns.h"
 #include "src/node/blobs/reading/piece_hashes.h"
 #include "src/node/blobs/reading/replica_reader.h"
@@ -74,6 +75,7 @@ class BackendCache : public Component {
   /// Forgets the losses that a push or a delete has since resolved.
   net::Task<void> check_losses();
 
+  const FetchLog& fetches() const { return fetches_; }
   /// The turns of these nodes at a fetch for this namespace.
   Turns turns_of(std::vector<std::string> labels, std::string_view name);
   /// The backend of this namespace's blobs, or null.
@@ -128,6 +130,7 @@ class BackendCache : public Component {
   PieceHashes& hashes_;
   SwarmCopies& copies_;
   Outsiders outsiders_;
+  FetchLog fetches_;
   std::atomic<std::uint32_t> write_backs_{0};            // running on this node
   TtlCache<Error> failures_{CacheKind::kFailedFetches};  // by refresh_name
   /// By refresh_name. HEAD reports these missing, so that clients upload them.

@@ -38,6 +38,7 @@ net::Task<UploadHints> BackendCache::hints_for(std::string name, Digest digest) 
 net::Task<void> BackendCache::fetch(Fetch& fetch) {
   const backend::Place& place = *fetch.from.place;
   const Digest& digest = fetch.digest;
+  const auto logged = fetches_.begin(fetch.name, digest, place.title());
   Result<> result = co_await open(fetch);
   if (result && fetch.is_duplicate()) co_return co_await await_other(fetch);
   if (result) result = co_await store(fetch);

@@ -56,6 +56,7 @@ class Applier {
   void on(const Backed& command);
   void on(const Unbacked& command);
   void on(const Disown& command);
+  void on(const ReleaseUpload& command);
   void on(const EndAllowance& command);
   // The repository's shard.
   void on(const PutManifest& command);
@@ -88,6 +89,7 @@ class Applier {
   void on(const NoteManifestsPulled& command);
   void on(const NoteReferrersCached& command);
   void on(const RemoveLeftovers& command);
+  void on(const RecordPulls& command);
   void on(const AddTask& command);
   void on(const ClaimTask& command);
   void on(const FinishTask& command);
@@ -195,6 +197,10 @@ class Applier {
     row == empty ? erase(table, key) : put(table, key, row);
   }
   void note_manifest_pulled(const NamedManifest& name);
+  // The record of pulls (apply_pulls.cc).
+  void record_last_pull(const ImagePull& pull);
+  void record_host_pull(const HostPull& pull, PullRecordRow& record);
+  void trim_pulls(const RecordPulls& command, PullRecordRow& record);
   // Quotas (apply_quota.cc).
   /// The repository pays for the blob from now on, instead of any other. REQUIRES: no manifest references it.
   void charge(const Digest& digest, const Repository& repository, std::uint64_t bytes);

@@ -32,6 +32,13 @@ void Applier::on(const Disown& command) {
     charge(command.digest, other->repository, row->bytes);
 }
 
+void Applier::on(const ReleaseUpload& command) {
+  const auto charged = get(kGarbage, {command.digest});
+  if (!charged || charged->repository != command.repository) return refuse(Refusal::kNoRecord);
+  if (!readable(UpkeepReads(rows_, at_.now).is_kept_upload(command.digest))) return refuse(Refusal::kWrongState);
+  plan_collection(command.digest, command.hold);
+}
+
 void Applier::record_admission(const PutManifest& command, std::uint64_t bytes) {
   if (command.admission == Admission::kUnrecorded) return;
   const AllowanceRow before = get(kAllowances, {command.repository}).value_or(AllowanceRow());

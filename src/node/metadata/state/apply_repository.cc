@@ -377,6 +377,7 @@ void Applier::on(const DeleteManifest& command) {
   }
   if (rules_.delete_adds_remove_tasks) add_remove_refs(command.repository, command.manifest, *row);
   uncount({command.repository, command.manifest}, *row);
+  erase_if_present(kLastPulls, {command.repository, command.manifest});
   erase_if_present(kReleased, key);
   retire_manifest(command, *row);
   if (command.releases && Manifest::is_index_type(row->media_type)) release_listed(command, *row);

@@ -730,7 +730,7 @@ using Command = std::variant<Arrive, Commit, Renew, AddRef, RemoveRef, Verified,
                              StampTag, TakeTag, DeleteTagTold, DeleteManifestTold, ForgetVersion, Unref, Enlist,
                              PutSetting, NotePulled, Evict, ExpireHistory, PutTombstone, RaiseRevisions, PrependHistory,
                              CountManifests, NoteManifestsPulled, ForgetCached, RemoveLeftovers, ShortenHold, Disown,
-                             EndAllowance, NoteReferrersCached>;
+                             EndAllowance, NoteReferrersCached, ReleaseUpload, RecordPulls>;
 
 /// "put_manifest"; for logs, metrics and `kraken inspect`.
 std::string_view name(const Command& command);

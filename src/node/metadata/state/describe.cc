@@ -33,6 +33,7 @@ std::string part_text(const std::string& part) { return escaped(part); }
 std::string part_text(const HashedName& part) { return part.hex(); }
 std::string part_text(const TaskKey& part) { return fmt::format("{} due={}", part.id(), seconds(part.due)); }
 std::string part_text(std::uint8_t part) { return std::to_string(part); }
+std::string part_text(std::uint64_t part) { return std::to_string(part); }
 template <class Tag>
 std::string part_text(const Bytes20<Tag>& part) { return part.hex(); }
 
@@ -109,6 +110,16 @@ std::string line(const TagVersionRow& row) {
 }
 
 std::string line(const PulledRow& row) { return "time=" + seconds(row.time); }
+std::string line(const LastPullRow& row) { return fmt::format("time_ms={}", row.time_ms); }
+std::string line(const HostPullRow& row) {
+  return fmt::format("time_ms={} tag={} sequence={}", row.time_ms, in_quotes(row.tag), row.sequence);
+}
+std::string line(const PullOrderRow& row) {
+  return fmt::format("time={} {}@{} host={}", seconds(row.time), row.repository.str(), row.manifest.str(), in_quotes(row.host));
+}
+std::string line(const PullRecordRow& row) {
+  return fmt::format("rows={} first={} next={} cut_ms={}", row.rows, row.first, row.next, row.cut_ms);
+}
 
 // Of its value no more than the size: it may be somebody's hash.
 std::string line(const SettingRow& row) { return fmt::format("bytes={} revision={}", row.value.size(), row.revision); }

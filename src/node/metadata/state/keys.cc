@@ -38,6 +38,7 @@ void append_part(Writer& key, const Digest& part) { key.raw(part.raw()); }
 void append_part(Writer& key, const PushId& part) { key.i64(part.time.count()).u64(part.random); }
 void append_part(Writer& key, const TaskKey& part) { key.i64(part.due.count()).u64(part.index).u32(part.ordinal); }
 void append_part(Writer& key, std::uint8_t part) { key.u8(part); }
+void append_part(Writer& key, std::uint64_t part) { key.u64(part); }
 
 void read_part(Reader& key, Repository& part) {
   if (const std::string_view name = read_terminated(key); !name.empty()) assign(key, part, Repository::parse(name));
@@ -51,6 +52,7 @@ void read_part(Reader& key, Digest& part) { assign(key, part, Digest::from_raw(k
 void read_part(Reader& key, PushId& part) { part = {read_time(key), key.u64()}; }
 void read_part(Reader& key, TaskKey& part) { part = {read_time(key), key.u64(), key.u32()}; }
 void read_part(Reader& key, std::uint8_t& part) { part = key.u8(); }
+void read_part(Reader& key, std::uint64_t& part) { part = key.u64(); }
 void read_part(Reader& key, InfoHash& part) { assign(key, part, InfoHash::from_raw(key.raw(20))); }
 void read_part(Reader& key, PeerId& part) { assign(key, part, PeerId::from_raw(key.raw(20))); }
 void read_part(Reader& key, Terminated<TagName>& part) { assign<TagName>(key, part, TagName::parse(read_terminated(key))); }

@@ -42,6 +42,7 @@ void append_part(Writer& key, const Digest& part);
 void append_part(Writer& key, const PushId& part);
 void append_part(Writer& key, const TaskKey& part);
 void append_part(Writer& key, std::uint8_t part);
+void append_part(Writer& key, std::uint64_t part);
 template <class Tag>
 void append_part(Writer& key, const Bytes20<Tag>& part) {
   key.raw(part.raw());
@@ -59,6 +60,7 @@ void read_part(Reader& key, Digest& part);
 void read_part(Reader& key, PushId& part);
 void read_part(Reader& key, TaskKey& part);
 void read_part(Reader& key, std::uint8_t& part);
+void read_part(Reader& key, std::uint64_t& part);
 void read_part(Reader& key, InfoHash& part);
 void read_part(Reader& key, PeerId& part);
 void read_part(Reader& key, Terminated<TagName>& part);

@@ -761,6 +761,63 @@ struct GetReferrersCached {
   friend bool operator==(const GetReferrersCached&, const GetReferrersCached&) = default;
 };
 
+struct KeptUpload {
+  Digest digest;
+  Repository repository;  // that is charged for it
+  auto fields(this auto& s) { return std::tie(s.digest, s.repository); }
+  friend bool operator==(const KeptUpload&, const KeptUpload&) = default;
+};
+struct KeptUploadsAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 48, .name = "kept_uploads"};
+  std::vector<KeptUpload> uploads;
+  std::optional<Digest> last;  // that was looked at; none: there are no further ones
+  auto fields(this auto& s) { return std::tie(s.now, s.uploads, s.last); }
+  friend bool operator==(const KeptUploadsAnswer&, const KeptUploadsAnswer&) = default;
+};
+/// The blobs that ReleaseUpload would accept. Looks at the next kPageMax garbage rows.
+struct ListKeptUploads {
+  static constexpr Wire kWire{.type = 48, .name = "list_kept_uploads"};
+  using Answer = KeptUploadsAnswer;
+  std::optional<Digest> after = {};
+  auto fields(this auto& s) { return std::tie(s.after); }
+  ShardKey shard_key() const { return ShardKey::any(); }
+  friend bool operator==(const ListKeptUploads&, const ListKeptUploads&) = default;
+};
+
+struct HostPullsAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 49, .name = "host_pulls"};
+  std::vector<HostPull> pulls;  // by repository and host; fewer than kPageMax on the last page
+  std::uint64_t cut_ms = 0;     // of the shard's PullRecordRow
+  auto fields(this auto& s) { return std::tie(s.now, s.pulls, s.cut_ms); }
+  friend bool operator==(const HostPullsAnswer&, const HostPullsAnswer&) = default;
+};
+struct ListHostPulls {
+  static constexpr Wire kWire{.type = 49, .name = "list_host_pulls"};
+  using Answer = HostPullsAnswer;
+  Digest manifest;
+  Repository after_repository = {};
+  std::string after_host = {};
+  auto fields(this auto& s) { return std::tie(s.manifest, s.after_repository, s.after_host); }
+  ShardKey shard_key() const { return manifest; }
+  friend bool operator==(const ListHostPulls&, const ListHostPulls&) = default;
+};
+
+struct LastPullsAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 50, .name = "last_pulls"};
+  std::vector<std::uint64_t> times_ms;  // in the order of the query; 0: none is recorded
+  auto fields(this auto& s) { return std::tie(s.now, s.times_ms); }
+  friend bool operator==(const LastPullsAnswer&, const LastPullsAnswer&) = default;
+};
+struct GetLastPulls {
+  static constexpr Wire kWire{.type = 50, .name = "get_last_pulls"};
+  using Answer = LastPullsAnswer;
+  Repository repository;
+  std::vector<Digest> manifests = {};  // at most kPageMax
+  auto fields(this auto& s) { return std::tie(s.repository, s.manifests); }
+  ShardKey shard_key() const { return repository; }
+  friend bool operator==(const GetLastPulls&, const GetLastPulls&) = default;
+};
+
 struct ManifestUse {
   NamedManifest name;
   ManifestRow row;
@@ -836,14 +893,16 @@ using Query = std::variant<GetTag, ListTags, ListRepositories, GetManifest, GetB
                            ListTombstones, GetTagVersion, ListUntagged, ListUnneeded, GetNeeds, GetNames, GetWalk,
                            ListIndexes, ListDeletedTags, GetMembers, ListSettings, ListPulled, GetPurge, GetBlobUsers,
                            ListElsewhere, ListDeletedReferrers, GetTagHistory, GetUsage, ListManifests, ListLeftovers, ListUsages,
-                           SeekManifest, ListGarbage, GetShares, GetReferrersCached>;
+                           SeekManifest, ListGarbage, GetShares, GetReferrersCached, ListKeptUploads, ListHostPulls,
+                           GetLastPulls>;
 using Answer = std::variant<TagAnswer, TagsAnswer, RepositoriesAnswer, ManifestAnswer, BlobAnswer, MetainfoAnswer,
                             BlobsAnswer, TasksAnswer, PeersAnswer, TimeAnswer, ErrorAnswer, ReferrersAnswer, AliasAnswer,
                             PushedTagAnswer, ElsewhereAnswer, TagVersionAnswer, UntaggedAnswer, UnneededAnswer, NeedsAnswer,
                             NamesAnswer, WalkAnswer, IndexesAnswer, DeletedTagsAnswer, MembersAnswer,
                             SettingsAnswer, PulledAnswer, PurgeAnswer, BlobUsersAnswer, ElsewhereTagsAnswer,
                             DeletedReferrersAnswer, TagHistoryAnswer, UsageAnswer, ManifestsAnswer, LeftoversAnswer, UsagesAnswer,
-                            GarbageAnswer, SharesAnswer, ReferrersCachedAnswer>;
+                            GarbageAnswer, SharesAnswer, ReferrersCachedAnswer, KeptUploadsAnswer, HostPullsAnswer,
+                            LastPullsAnswer>;
 
 std::string encode(const Query& query);
 Result<Query> decode_query(std::string_view bytes);

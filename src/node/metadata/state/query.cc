@@ -52,6 +52,9 @@ class Reading : ShardRows {
   Result<Answer> on(const ListGarbage& query) const { return upkeep().answer(query); }
   Result<Answer> on(const GetShares& query) const { return upkeep().answer(query); }
   Result<Answer> on(const GetReferrersCached& query) const { return upkeep().answer(query); }
+  Result<Answer> on(const ListKeptUploads& query) const { return upkeep().answer(query); }
+  Result<Answer> on(const ListHostPulls& query) const { return upkeep().answer(query); }
+  Result<Answer> on(const GetLastPulls& query) const { return upkeep().answer(query); }
   Result<Answer> on(const ListLeftovers& query) const { return upkeep().answer(query); }
   Result<Answer> on(const GetTime&) const { return TimeAnswer{{now_}}; }
 

@@ -325,6 +325,41 @@ struct PulledRow {
   friend bool operator==(const PulledRow&, const PulledRow&) = default;
 };
 
+/// Family `manifest`, beside the manifest's row: when any host last pulled it, or an image that it lists.
+struct LastPullRow {
+  std::uint64_t time_ms = 0;  // Unix time
+  auto fields(this auto& s) { return std::tie(s.time_ms); }
+  friend bool operator==(const LastPullRow&, const LastPullRow&) = default;
+};
+
+/// Family `manifest`, in the shard of the manifest's digest: one host's last pull of it. Outlives the manifest.
+struct HostPullRow {
+  std::uint64_t time_ms = 0;   // Unix time
+  std::string tag;             // the last one by which the host has asked for it; may be empty
+  std::uint64_t sequence = 0;  // the key of its PullOrderRow
+  auto fields(this auto& s) { return std::tie(s.time_ms, s.tag, s.sequence); }
+  friend bool operator==(const HostPullRow&, const HostPullRow&) = default;
+};
+
+/// Family `manifest`: the keys of the HostPullRows, in the order in which those were written.
+struct PullOrderRow {
+  Duration time{};
+  Digest manifest;
+  Repository repository;
+  std::string host;
+  auto fields(this auto& s) { return std::tie(s.time, s.manifest, s.repository, s.host); }
+  friend bool operator==(const PullOrderRow&, const PullOrderRow&) = default;
+};
+
+/// Family `manifest`, one per shard that has recorded a pull.
+struct PullRecordRow {
+  std::uint64_t rows = 0;
+  std::uint64_t first = 0, next = 0;  // every sequence in use is in [first, next)
+  std::uint64_t cut_ms = 0;           // the time of the newest pull that was dropped for lack of room
+  auto fields(this auto& s) { return std::tie(s.rows, s.first, s.next, s.cut_ms); }
+  friend bool operator==(const PullRecordRow&, const PullRecordRow&) = default;
+};
+
 /// Family `manifest`, one per repository that has a counted manifest.
 struct UsageRow {
   std::uint64_t manifests = 0;

@@ -12,6 +12,7 @@ using MemberKey = Key<Digest, Repository>;
 
 inline constexpr InBackups kPendingWork =
     not_saved("`backup resume` finds pending write-backs and replications. Pending webhooks are lost");
+inline constexpr InBackups kRecordedPulls = not_saved("The record of pulls starts empty");
 inline constexpr RequiredText kWithContent =
     "With a delete, retention or [cache expiry](../guides/pull-through-cache.md#expiry). Cleanup removes a tombstone "
     "after 30 days, unless it hides an object in a writable backend";
@@ -167,6 +168,36 @@ inline constexpr Table<kv::Family::kManifest, 0x0b, ManifestKey, NoValue> kRefer
     .backup = saved("As `all_referrers` in its manifest's record"),
     .ends = "With the manifest, or one of its referrers"};
 
+inline constexpr Table<kv::Family::kManifest, 0x0c, ManifestKey, LastPullRow> kLastPulls{
+    .name = "last_pull",
+    .about = "Last pull row: when any host last pulled the manifest",
+    .shown = "{}@{} last pull",
+    .backup = kRecordedPulls,
+    .ends = kWithManifest};
+
+inline constexpr RequiredText kWithOldPulls = "After 30 days, or as the oldest of a shard's 100,000";
+
+inline constexpr Table<kv::Family::kManifest, 0x0d, Key<Digest, Repository, std::string>, HostPullRow> kHostPulls{
+    .name = "host_pull",
+    .about = "Host pull row: a host's last pull of a manifest. The text is its address, and after a space its name",
+    .shown = "{} in {} pulled by \"{}\"",
+    .backup = kRecordedPulls,
+    .ends = kWithOldPulls};
+
+inline constexpr Table<kv::Family::kManifest, 0x0e, Key<std::uint64_t>, PullOrderRow> kPullOrder{
+    .name = "pull_order",
+    .about = "Pull order row: the host pull rows, oldest first",
+    .shown = "pull {}",
+    .backup = kRecordedPulls,
+    .ends = kWithOldPulls};
+
+inline constexpr Table<kv::Family::kManifest, 0x0f, Key<>, PullRecordRow> kPullRecord{
+    .name = "pull_record",
+    .about = "Pull record row: the number of host pull rows, and up to when some were dropped early",
+    .shown = "pull record",
+    .backup = kRecordedPulls,
+    .ends = kFixed};
+
 inline constexpr Table<kv::Family::kBlob, 0x01, Key<Digest>, BlobRow> kBlobs{
     .name = "blob",
     .about = "Blob row",
@@ -276,7 +307,8 @@ inline constexpr Table<kv::Family::kPeer, 0x02, Key<>, std::string> kPeerSweep{
   kTags, kTagsByManifest, kTagVersions, kElsewhere, kDeletedTags, kTagPulls, kSettings, kOpenTasks, kTagHistory,      \
       kRevisionBase, kManifests, kReferrers, kListings, kReferrersIndexed, kUsages, kShares, kManifestPulls, kUpkeep, \
       kBlobs, kMarks, kGone, kCollections, kWalk, kMembers, kPurges, kMetainfos, kAliases, kUnusedAliases, kRefs,     \
-      kTasks, kPeers, kPeerSweep, kAllowances, kReleased, kGarbage, kGarbageSums, kReferrersCached
+      kTasks, kPeers, kPeerSweep, kAllowances, kReleased, kGarbage, kGarbageSums, kReferrersCached, kLastPulls,       \
+      kHostPulls, kPullOrder, kPullRecord
 
 constexpr void for_each_table(auto each) {
   [&](const auto&... table) { (each(table), ...); }(KR_TABLES);

@@ -92,6 +92,46 @@ struct NoteReferrersCached {
   friend bool operator==(const NoteReferrersCached&, const NoteReferrersCached&) = default;
 };
 
+/// An upload that is kept without a manifest becomes ordinary garbage. Refused unless the repository is charged for it.
+struct ReleaseUpload {
+  static constexpr Wire kWire{.type = 89, .name = "release_upload", .is_new = true};
+  Digest digest;
+  Repository repository;
+  Duration hold{};
+  auto fields(this auto& s) { return std::tie(s.digest, s.repository, s.hold); }
+  ShardKey shard_key() const { return digest; }
+  friend bool operator==(const ReleaseUpload&, const ReleaseUpload&) = default;
+};
+
+struct ImagePull {
+  NamedManifest image;
+  std::uint64_t time_ms = 0;  // Unix time; only shown, and never a reason to remove anything
+  auto fields(this auto& s) { return std::tie(s.image, s.time_ms); }
+  friend bool operator==(const ImagePull&, const ImagePull&) = default;
+};
+
+struct HostPull {
+  NamedManifest image;
+  std::string host;  // its address, then a space and its name if that is known
+  std::string tag;
+  std::uint64_t time_ms = 0;  // as ImagePull's
+  auto fields(this auto& s) { return std::tie(s.image, s.host, s.tag, s.time_ms); }
+  friend bool operator==(const HostPull&, const HostPull&) = default;
+};
+
+/// Then removes the oldest HostPullRows that are older than `keep` or beyond `rows_max`, up to kPullsTrimmedMax.
+struct RecordPulls {
+  static constexpr Wire kWire{.type = 90, .name = "record_pulls", .is_new = true};
+  std::vector<HostPull> hosts = {};    // of this shard's digests; at most kPulledMax
+  std::vector<ImagePull> images = {};  // of this shard's repositories; at most kPulledMax
+  Duration keep{};
+  std::uint64_t rows_max = 0;
+  auto fields(this auto& s) { return std::tie(s.hosts, s.images, s.keep, s.rows_max); }
+  ShardKey shard_key() const { return ShardKey::any(); }
+  friend bool operator==(const RecordPulls&, const RecordPulls&) = default;
+};
+inline constexpr std::size_t kPullsTrimmedMax = 2000;
+
 /// How a quota admitted a manifest; see AllowanceRow. Persisted: do not renumber.
 enum class Admission : std::uint8_t {
   kUnrecorded = 0,

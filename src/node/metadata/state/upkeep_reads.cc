@@ -44,6 +44,50 @@ Result<ReferrersCachedAnswer> UpkeepReads::answer(const GetReferrersCached& quer
   return ReferrersCachedAnswer{{now_}, row.has_value()};
 }
 
+Result<bool> UpkeepReads::is_kept_upload(const Digest& digest) const {
+  KR_TRY(const auto collection, get(kCollections, {digest}));
+  if (!collection || !collection->is_kept) return false;
+  KR_TRY(const auto blob, get(kBlobs, {digest}));
+  if (!blob || blob->state != BlobState::kLive) return false;
+  return negated(any(range(kRefs, digest)));
+}
+
+Result<KeptUploadsAnswer> UpkeepReads::answer(const ListKeptUploads& query) const {
+  KeptUploadsAnswer page{{now_}, {}, {}};
+  auto rest = range(kGarbage);
+  if (query.after) rest.start_after({*query.after});
+  std::uint32_t seen = 0;
+  KR_CHECK(scan(rest, [&](Digest digest, GarbageRow row) -> Result<bool> {
+    KR_TRY(const bool is_kept, is_kept_upload(digest));
+    if (is_kept) page.uploads.push_back({digest, std::move(row.repository)});
+    if (++seen == kPageMax) page.last = digest;
+    return !page.last;
+  }));
+  return page;
+}
+
+Result<HostPullsAnswer> UpkeepReads::answer(const ListHostPulls& query) const {
+  KR_TRY(const auto record, get(kPullRecord));
+  HostPullsAnswer page{{now_}, {}, record.value_or(PullRecordRow()).cut_ms};
+  auto rest = range(kHostPulls, query.manifest);
+  rest.start_after({query.manifest, query.after_repository, query.after_host});
+  KR_CHECK(scan(rest, [&](Digest manifest, Repository repository, std::string host, HostPullRow row) {
+    page.pulls.push_back({{std::move(repository), manifest}, std::move(host), std::move(row.tag), row.time_ms});
+    return page.pulls.size() < kPageMax;
+  }));
+  return page;
+}
+
+Result<LastPullsAnswer> UpkeepReads::answer(const GetLastPulls& query) const {
+  if (query.manifests.size() > kPageMax) return fail(Code::kInvalidArgument, "too many manifests");
+  LastPullsAnswer found{{now_}, {}};
+  for (const Digest& manifest : query.manifests) {
+    KR_TRY(const auto row, get(kLastPulls, {query.repository, manifest}));
+    found.times_ms.push_back(row.value_or(LastPullRow()).time_ms);
+  }
+  return found;
+}
+
 Result<SharesAnswer> UpkeepReads::answer(const GetShares& query) const {
   if (query.digests.size() > kPageMax) return fail(Code::kInvalidArgument, "too many digests");
   SharesAnswer found{{now_}, {}};

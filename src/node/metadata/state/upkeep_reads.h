@@ -18,6 +18,9 @@ class UpkeepReads : ShardRows {
   Result<GarbageAnswer> answer(const ListGarbage& query) const;
   Result<SharesAnswer> answer(const GetShares& query) const;
   Result<ReferrersCachedAnswer> answer(const GetReferrersCached& query) const;
+  Result<KeptUploadsAnswer> answer(const ListKeptUploads& query) const;
+  Result<HostPullsAnswer> answer(const ListHostPulls& query) const;
+  Result<LastPullsAnswer> answer(const GetLastPulls& query) const;
   Result<ManifestsAnswer> answer(const ListManifests& query) const;
   Result<ManifestsAnswer> answer(const SeekManifest& query) const;
   Result<LeftoversAnswer> answer(const ListLeftovers& query) const;
@@ -26,6 +29,8 @@ class UpkeepReads : ShardRows {
 
   /// None unless the manifest and its tags are cached, and no index lists it.
   Result<std::optional<ManifestUse>> cached_use(const NamedManifest& name, const ManifestRow& row) const;
+  /// Whether a blob that has a garbage row is stored, and stays although no manifest references it.
+  Result<bool> is_kept_upload(const Digest& digest) const;
   /// Whether it is recent, and has neither a tag nor an index.
   Result<bool> is_open(const Repository& repository, const OpenPart& part) const;
 

@@ -14,6 +14,7 @@
 #include "src/node/catalog/replicated.h"
 #include "src/node/servers/build_index/listing.h"
 #include "src/registry/oci/answers.h"
+#include "src/registry/oci/pull_report.h"
 
 namespace kraken::build_index {
 
@@ -121,7 +122,8 @@ net::Task<> Handlers::get_tag(http::Exchange& exchange, api::TagQuery query) {
   KR_CO_TRY(const content::Checked checked, deps_.store->check(std::move(permit), found->value->digest));
   // Another cluster only looks whether it has the same.
   const bool is_pull = exchange.request().method == http::Method::kGet && exchange.request().headers.first(kClusterHeader).empty();
-  if (deps_.pulls != nullptr && is_pull) deps_.pulls->resolved(tag);
+  if (deps_.pulls != nullptr && is_pull)
+    deps_.pulls->pulled({.repository = tag.repository, .tag = tag.tag, .digest = checked.digest, .request = registry::puller_of(exchange.request())});
   headers.add(kRevisionHeader, std::to_string(found->value->revision));
   if (found->value->pushed_as) headers.add(std::string(api::kPushedAsHeader), found->value->pushed_as->str());
   if (std::string traits = found->value->traits.str(); !traits.empty()) headers.add(std::string(api::kTagTraitsHeader), std::move(traits));

@@ -12,6 +12,7 @@
 #include "src/base/text.h"
 #include "src/node/catalog/lookup.h"
 #include "src/node/catalog/undelete.h"
+#include "src/node/upkeep/pull_record.h"
 #include "src/node/upkeep/repository_size.h"
 #include "src/node/upkeep/untagged.h"
 #include "src/node/upkeep/usage.h"
@@ -52,6 +53,16 @@ api::Tag tag_of(const TagName& tag, const metadata::TagRow& row, std::string rep
           row.digest.str(),
           row.revision,
           std::string(metadata::state::name(row.provenance.origin))};
+}
+
+/// `items` are tags or untagged images.
+template <class Item>
+net::Task<> add_last_pulls(Catalog& catalog, Repository repository, std::span<Item> items) {
+  std::vector<Digest> manifests;
+  for (const Item& item : items) manifests.push_back(Digest::parse(item.digest).value());
+  KR_CO_TRY(const auto times, co_await tasks::last_pulled(catalog.metadata(), repository, std::move(manifests)));
+  for (std::size_t i = 0; i < items.size(); ++i) items[i].last_pulled = times[i].transform(to_rfc3339);
+  co_return Result<>();
 }
 
 net::Task<> respond_with_conflict(http::Exchange& exchange, const std::optional<registry::TagValue>& row) {
@@ -112,6 +123,7 @@ net::Task<api::TagList> list_newest_tags(Catalog& catalog, Repository repository
   api::TagList list{
       .repository = repository.str(), .next = more ? newest.rbegin()->first : api::Text(), .total = total};
   for (const auto& [cursor, named] : newest) list.tags.push_back(tag_of(named.tag, named.row));
+  KR_CO_CHECK(co_await add_last_pulls(catalog, repository, std::span(list.tags)));
   co_return list;
 }
 
@@ -135,6 +147,7 @@ net::Task<api::UntaggedList> list_untagged(Catalog& catalog, Search search) {
       found.push_back({one.manifest.str(), pushed.count() == 0 ? api::Text() : to_rfc3339(WallTime(pushed))});
     }
   }
+  KR_CO_CHECK(co_await add_last_pulls(catalog, repository, std::span(found)));
   co_return api::UntaggedList{repository.str(), std::move(found), after ? after->manifest.str() : api::Text()};
 }
 
@@ -172,6 +185,7 @@ net::Task<api::TagList> list_tags(Catalog& catalog, Search search) {
       if (matches(search, search.after)) found.push_back(tag_of(tag, row));
     }
   }
+  KR_CO_CHECK(co_await add_last_pulls(catalog, repository, std::span(found)));
   co_return api::TagList{repository.str(), std::move(found), more ? search.after : api::Text()};
 }
 
@@ -188,7 +202,9 @@ net::Task<api::Tag> get_tag(Catalog& catalog, Change request) {
     if (!pulled.row) co_return fail(Code::kNotFound, "tag {} not found", name.str());
   }
   KR_CO_TRY(const auto row, co_await existing_tag(catalog, name));
-  co_return tag_of(name.tag, row, name.repository.str());
+  api::Tag tag = tag_of(name.tag, row, name.repository.str());
+  KR_CO_CHECK(co_await add_last_pulls(catalog, name.repository, std::span(&tag, 1)));
+  co_return tag;
 }
 
 net::Task<api::TagHistory> get_history(Catalog& catalog, Change request) {
@@ -268,7 +284,8 @@ net::Task<> put_tag(Catalog& catalog, http::Exchange& exchange, Change request) 
   if (head.audit) head.audit->note("digest", assignment.manifest.str());
   KR_CO_TRY(const auto written, co_await catalog::assign_tag(catalog, assignment));
   if (written.lost()) co_return co_await respond_with_conflict(exchange, written.winner);
-  const api::Tag tag = tag_of(name.tag, *written.tag, name.repository.str());
+  api::Tag tag = tag_of(name.tag, *written.tag, name.repository.str());
+  std::ignore = co_await add_last_pulls(catalog, name.repository, std::span(&tag, 1));  // the tag is set all the same
   if (written.warning.empty()) co_return co_await api::reply(exchange, tag);
   http::Headers headers{{"Content-Type", "application/json"}, {"Warning", registry::warning_of(written.warning)}};
   co_return co_await exchange.reply(200, std::move(headers), message_text(tag) + "\n");

@@ -201,12 +201,20 @@ net::Task<void> plan_untagged(tasks::FreePlan& plan, jobs::Run& run, Repository 
   co_return run.check();
 }
 
+net::Task<void> report_uploads(jobs::Run& run, std::vector<tasks::DueGarbage> uploads) {
+  if (!uploads.empty()) run.record.counts["uploads"] += uploads.size();
+  return report_page(run, std::move(uploads));
+}
+
 net::Task<void> plan_freeing(CollectionDeps deps, RepositoryPattern pattern, bool with_untagged, jobs::Run& run) {
   metadata::Client& client = *deps.metadata;
   tasks::FreePlan plan(client, pattern);
   RepositoryJob untagged;
   if (with_untagged) untagged = std::bind_front(plan_untagged, std::ref(plan));
   KR_CO_CHECK(co_await release_blobs(client, pattern, std::move(untagged), run));
+  KR_CO_CHECK(co_await run.each_shard(client.shards(), [&](jobs::Run&, ShardId shard) {
+    return plan.each_upload(shard, std::bind_front(report_uploads, std::ref(run)));
+  }));
   KR_CO_CHECK(co_await run.each_shard(client.shards(), [&](jobs::Run&, ShardId shard) {
     return plan.each_blob(shard, std::bind_front(report_page, std::ref(run)));
   }));
