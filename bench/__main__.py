@@ -38,6 +38,7 @@ def make_parser() -> argparse.ArgumentParser:
     add("--seconds", type=float, metavar="S", default=4, help="seconds of load per run (%(default)s)")
     add("--tags", type=positive, metavar="N", default=1_000_000, help="tags in consensus/restart and backup/memory (%(default)s)")
     add("--old-tags", type=positive, metavar="N", default=100_000, help="tags in collection, with ten manifests each (%(default)s)")
+    add("--agents", type=positive, metavar="N", default=15_000, help="emulated agents in scale (%(default)s)")
     add("--faults", type=positive, metavar="N", default=10, help="faults in consensus/leader_* (%(default)s)")
     add("--metadata-mb", type=positive, metavar="N", default=1000, help="metadata in consensus/replace (%(default)s)")
     add("--mbit", type=float, metavar="RATE", help="link rate in fleet, instead of each scenario's own")

@@ -25,6 +25,7 @@ class Options:
     seconds: float
     tags: int
     old_tags: int
+    agents: int
     faults: int
     metadata_mb: int
     mbit: float | None

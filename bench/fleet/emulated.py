@@ -89,10 +89,10 @@ class Agent:
             if self.idle.get(server) is not connection:
                 connection.transport.abort()
 
-    async def request(self, key: int, port: int, target: str, body: Any = None) -> bytes | None:
+    async def request(self, key: int, port: int, target: str, body: Any = None, headers: str = "") -> bytes | None:
         """Tries each node once, beginning with the one that `key` selects."""
         text = "" if body is None else json.dumps(body)
-        head = f"{'POST' if text else 'GET'} {target} HTTP/1.1\r\nHost: localhost\r\nKraken-Swarm: 1\r\nContent-Length: {len(text)}\r\n\r\n"
+        head = f"{'POST' if text else 'GET'} {target} HTTP/1.1\r\nHost: localhost\r\nKraken-Swarm: 1\r\n{headers}Content-Length: {len(text)}\r\n\r\n"
         for attempt in range(len(self.plan.nodes)):
             try:
                 async with asyncio.timeout(TIMEOUT_SECONDS):
@@ -134,7 +134,7 @@ class Agent:
     async def pull(self) -> None:
         await asyncio.sleep(self.plan.start + random.uniform(self.plan.pull.start, self.plan.pull.stop) - time.monotonic())
         namespace = f"/namespace/{escape(REPOSITORY)}"
-        await self.request(0, TAG_PORT, tag_path(f"{REPOSITORY}:v1"))
+        await self.request(0, TAG_PORT, tag_path(f"{REPOSITORY}:v1"), headers=f"Kraken-Agent: name=agent{self.number}&address={self.address}\r\n")
         await self.request(self.number, TRACKER_PORT, f"{namespace}/lookup", {"digests": self.plan.layers, "content_max": 65536, "hashes": True})
         for digest in self.plan.direct_layers:
             await self.request(self.number, ORIGIN_PORT, f"{namespace}/blobs/{digest}?stale=true")

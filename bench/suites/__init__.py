@@ -102,5 +102,6 @@ BENCHMARKS: dict[str, Benchmark] = {
     "aged/replace_blobs": aged.replace_blobs,
     "aged/replace_rows": aged.replace_rows,
     "scale/agents": scale.agents,
+    "scale/pull_record": scale.pull_record,
     "scale/threads": scale.threads,
 }

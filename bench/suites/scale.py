@@ -1,5 +1,7 @@
 """Large fleets and large hosts."""
 
+import dataclasses
+import json
 import time
 from collections import Counter
 from collections.abc import Iterator
@@ -13,7 +15,6 @@ from bench.fleet import emulated, image
 from bench.usage import thread_cpu_seconds
 from tests.support.harness import Cluster, infohash_of, request
 
-AGENTS = 15_000
 PROCESSES = 3  # each has its own limit on open files
 # Seconds from the start. Pulls begin during PULL, and have until the restart to end.
 IDLE, PULL, RESTART, RECOVERY = range(30, 60), range(60, 120), range(130, 140), range(140, 175)
@@ -37,7 +38,7 @@ def agents(context: Context) -> Iterator[Figure]:
     with Cluster(context.kraken) as cluster, ProcessPoolExecutor(PROCESSES) as pool:
         settle(cluster.start())
         plan = make_plan(cluster)
-        players = [pool.submit(emulated.play, range(first, AGENTS, PROCESSES), plan) for first in range(PROCESSES)]
+        players = [pool.submit(emulated.play, range(first, context.options.agents, PROCESSES), plan) for first in range(PROCESSES)]
 
         def wait_until(second: int) -> None:
             time.sleep(max(plan.start + second - time.monotonic(), 0))
@@ -61,7 +62,7 @@ def agents(context: Context) -> Iterator[Figure]:
         return [tally[kind, second] for phase in phases for second in phase]
 
     healthy = (range(RESTART.start), recovered)
-    yield Figure("scale/pulls", "completed", [sum(per_second("pulls", healthy[0]))], target=AGENTS)
+    yield Figure("scale/pulls", "completed", [sum(per_second("pulls", healthy[0]))], target=context.options.agents)
     yield Figure("scale/failures", "requests", [sum(per_second("failures", *healthy))], target=0, at_most=True)
     yield Figure("scale/failovers", "requests", [sum(per_second("failovers", *healthy))])
     yield Figure("scale/idle_requests", "1/s", per_second("requests", IDLE), target=1000, at_most=True)
@@ -70,6 +71,33 @@ def agents(context: Context) -> Iterator[Figure]:
     yield Figure("scale/recovery_requests", "1/s", per_second("requests", RECOVERY), summary=max)
     yield Figure("scale/recovery_announces", "1/s", per_second("announces", RECOVERY), target=1000, at_most=True, summary=max)
     yield Figure("scale/node_memory", "MB", [peak / 1e6 for peak in peaks], target=1000, at_most=True, summary=max)
+
+
+def pull_record(context: Context) -> Iterator[Figure]:
+    """What recording a pull costs the nodes, while 15,000 emulated agents pull one image within a minute."""
+    count = context.options.agents
+
+    def measure(binary: str) -> dict[str, float]:
+        with Cluster(binary) as cluster, ProcessPoolExecutor(PROCESSES) as pool:
+            settle(cluster.start())
+            plan = dataclasses.replace(make_plan(cluster), pull=range(5, 65), end=80)
+            names = ["kr_http_requests_total", "kr_raft_proposals_total"] + ["kraken_recorded_pull_entries_total"] * (binary == context.kraken)
+            before = {name: sum(node.metric(name) for node in cluster.nodes) for name in names}
+            players = [pool.submit(emulated.play, range(first, count, PROCESSES), plan) for first in range(PROCESSES)]
+            pulls = sum(number for player in players for (kind, _), number in player.result().items() if kind == "pulls")
+            figures = {name: (sum(node.metric(name) for node in cluster.nodes) - before[name]) / pulls for name in names}
+            if binary == context.kraken:
+                found = json.loads(cluster.run("where", f"{image.REPOSITORY}:v1", "-o", "json").stdout)
+                figures["hosts"] = sum(bool(pull["host"]) for pull in found["pulls"])
+            return figures
+
+    ours, released = (measure(binary) for binary in context.binaries())
+    for name, metric in (("requests", "kr_http_requests_total"), ("log_entries", "kr_raft_proposals_total")):
+        yield Figure(f"scale/{name}_per_pull", "1", [ours[metric]], [released[metric]], peer="released", target=1.1, at_most=True)
+    # The other entries are batches of announces, whose number varies with the machine's speed.
+    entries = ours["kraken_recorded_pull_entries_total"]
+    yield Figure("scale/record_entries", "% of the others", [100 * entries / (ours["kr_raft_proposals_total"] - entries)], target=10, at_most=True)
+    yield Figure("scale/recorded_hosts", "hosts", [ours["hosts"]], target=count)
 
 
 def threads(context: Context) -> Iterator[Figure]:

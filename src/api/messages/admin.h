@@ -55,7 +55,7 @@ struct AgentPull {
   void fields(this auto& s, auto each) {
     KR_SPARSE(agent)
     KR_REQUIRED(error, blobs, running, bytes, fetched_bytes, seconds, network_seconds, age_seconds)
-        KR_SPARSE(upstream_seconds)
+    KR_SPARSE(upstream_seconds)
   }
 };
 

@@ -77,7 +77,8 @@ class Search {
 
  private:
   static bool is_digest(const std::string& text) {
-    return text.contains('@') || !text.contains(':') || text.starts_with("sha256:") || text.starts_with("sha512:");
+    return text.contains('@') || text.find_first_not_of("0123456789abcdef") == std::string::npos ||
+           text.starts_with("sha256:") || text.starts_with("sha512:");
   }
 
   bool is_visible(const Repository& repository) const {

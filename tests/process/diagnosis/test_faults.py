@@ -312,8 +312,9 @@ def test_a_slow_agent(site: Site) -> None:
     site.wait_ready([slow])
     layer = random_bytes(10 << 20, 10)
     site.nodes[0].push_image("team-a/large", "v1", [layer])
-    assert "None of these agents" in site.run("explain", "pull", "team-a/large:v1").stdout
+    assert "No running agent" in site.run("explain", "pull", "team-a/large:v1").stdout
     for agent in (fast, slow, slow):
+        assert agent.pull_manifest("team-a/large", "v1").status == 200
         assert agent.pull_blob("team-a/large", digest_of(layer)) == layer
     said = site.run("explain", "pull", "team-a/large:v1").stdout
     print(said)

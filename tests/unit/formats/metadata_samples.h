@@ -229,5 +229,22 @@ KR_SAMPLE(SharesAnswer, s.now, s.shares, s.open_bytes, s.excess_bytes);
 KR_SAMPLE(GetShares, s.repository, s.digests);
 KR_SAMPLE(ReferrersCachedAnswer, s.now, s.is_cached);
 KR_SAMPLE(GetReferrersCached, s.repository, s.subject);
+KR_SAMPLE(ReleaseUpload, s.digest, s.repository, s.hold);
+KR_SAMPLE(KeptUpload, s.digest, s.repository);
+KR_SAMPLE(KeptUploadsAnswer, s.now, s.uploads, s.last);
+KR_SAMPLE(ListKeptUploads, s.after);
+
+// The record of pulls
+KR_SAMPLE(LastPullRow, s.time_ms);
+KR_SAMPLE(HostPullRow, s.time_ms, s.tag, s.sequence);
+KR_SAMPLE(PullOrderRow, s.time, s.manifest, s.repository, s.host);
+KR_SAMPLE(PullRecordRow, s.rows, s.first, s.next, s.cut_ms);
+KR_SAMPLE(ImagePull, s.image, s.time_ms);
+KR_SAMPLE(HostPull, s.image, s.host, s.tag, s.time_ms);
+KR_SAMPLE(RecordPulls, s.hosts, s.images, s.keep, s.rows_max);
+KR_SAMPLE(HostPullsAnswer, s.now, s.pulls, s.cut_ms);
+KR_SAMPLE(ListHostPulls, s.manifest, s.after_repository, s.after_host);
+KR_SAMPLE(LastPullsAnswer, s.now, s.times_ms);
+KR_SAMPLE(GetLastPulls, s.repository, s.manifests);
 
 }  // namespace kraken::metadata::state::samples

@@ -278,6 +278,10 @@ TEST(MetadataFormat, Keys) {
   pin(kReleased, {repository, digest});
   pin(kGarbage, {digest});
   pin(kGarbageSums, {repository});
+  pin(kLastPulls, {repository, digest});
+  pin(kHostPulls, {digest, repository, text});
+  pin(kPullOrder, {std::uint64_t{0x0102030405060708}});
+  pin(kPullRecord, {});
   for_each_table(
       [&](const auto& table) { EXPECT_TRUE(pinned.contains(table.name)) << table.name << " has no golden key"; });
 

@@ -16,6 +16,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
+Sender own_address() { return sender_of({}, "10.0.0.1", 15000, false); }
+
 class PullEventsTest : public ::testing::Test {
  protected:
   PullEventsTest() : http_(router()) {}
@@ -79,6 +81,25 @@ class PullEventsTest : public ::testing::Test {
   kraken::test::HttpHarness http_;
 };
 
+TEST(EventUrls, NameWhatAnotherHostCanReach) {
+  const auto registry = [](const std::vector<std::string>& names, bool has_tls) {
+    return sender_of(names, "fd00::1", 15000, has_tls).registry;
+  };
+  EXPECT_EQ(registry({}, true), "https://[fd00::1]:15000");
+  EXPECT_EQ(registry({"localhost:5000", "127.0.0.1"}, false), "http://[fd00::1]:15000");
+  EXPECT_EQ(registry({"localhost:5000", "registry.example.com:5000"}, false), "http://registry.example.com:5000");
+  EXPECT_EQ(registry({"registry.example.com"}, false), "https://registry.example.com");
+
+  const auto host_for = [](const std::string& asked) {
+    Event event;
+    event.request.host = asked;
+    return nlohmann::json::parse(envelope_of({&event, 1}, own_address()))["events"][0]["request"]["host"]
+        .get<std::string>();
+  };
+  EXPECT_EQ(host_for("localhost:5000"), "10.0.0.1:15000");
+  EXPECT_EQ(host_for("registry.example.com"), "registry.example.com");
+}
+
 TEST_F(PullEventsTest, EachEndpointHearsWhatItWants) {
   auto none = endpoint("none");
   none.pulls = false;
@@ -89,8 +110,7 @@ TEST_F(PullEventsTest, EachEndpointHearsWhatItWants) {
   some.ignored_media_types = {"index"};
   const Endpoints endpoints({none, ignores, some, endpoint("all")});
   net::Workers workers;
-  PullEvents events({.address = "http://10.0.0.1:15000", .interval = 20ms}, endpoints, http_.client(), workers,
-                    http_.loops().at(0));
+  PullEvents events({.sender = own_address, .interval = 20ms}, endpoints, http_.client(), workers, http_.loops().at(0));
   workers.start();
   events.add(pull("other", "v1"));
   events.add(pull("team/app", "v1", "index"));
@@ -121,9 +141,8 @@ TEST_F(PullEventsTest, OneThatHangsDelaysNoPullAndHearsOfAsManyAsFit) {
   hangs.timeout = 1s;
   const Endpoints endpoints({hangs});
   net::Workers workers;
-  PullEvents events(
-      {.address = "http://10.0.0.1:15000", .interval = 5ms, .retry = 5ms, .together_max = 40, .waiting_max = 100},
-      endpoints, http_.client(), workers, http_.loops().at(0));
+  PullEvents events({.sender = own_address, .interval = 5ms, .retry = 5ms, .together_max = 40, .waiting_max = 100},
+                    endpoints, http_.client(), workers, http_.loops().at(0));
   hangs_ = true;
   workers.start();
   events.add(pull("app", "v0"));

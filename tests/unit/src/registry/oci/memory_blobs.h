@@ -185,7 +185,7 @@ class MemoryAliases final : public Aliases {
   }
 };
 
-/// What was pulled, in order: "test/app:v1", "test/app@sha256:..", and "agent test/app:v1" by way of an agent.
+/// What was pulled, in order: "test/app:v1" or "test/app@sha256:..".
 class HeardPulls final : public PullListener {
  public:
   std::vector<std::string> heard;
@@ -193,7 +193,6 @@ class HeardPulls final : public PullListener {
     last = pull;
     heard.push_back(pull.repository.str() + (pull.tag ? ":" + pull.tag->str() : "@" + pull.digest.str()));
   }
-  void resolved(const QualifiedTag& tag) override { heard.push_back("agent " + tag.str()); }
   std::optional<Pull> last;
 };
 

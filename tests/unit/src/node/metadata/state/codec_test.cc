@@ -235,6 +235,10 @@ class Some {
         return EndAllowance{repository(), {digest()}};
       case 53:
         return NoteReferrersCached{repository(), digest()};
+      case 54:
+        return ReleaseUpload{digest(), repository(), time()};
+      case 55:
+        return RecordPulls{{{{repository(), digest()}, text(), text(), 1}}, {{{repository(), digest()}, 2}}, time(), 3};
       default:
         return PutAlias{digest(), digest(), maybe([this] { return NamedPush{repository(), tags(), text()}; })};
     }
@@ -334,6 +338,12 @@ class Some {
         return GetShares{repository(), {digest()}};
       case 39:
         return GetReferrersCached{repository(), digest()};
+      case 40:
+        return ListKeptUploads{digest()};
+      case 41:
+        return ListHostPulls{digest(), repository(), text()};
+      case 42:
+        return GetLastPulls{repository(), {digest()}};
       default:
         return GetPushedTag{repository(), tag()};
     }
@@ -421,6 +431,12 @@ class Some {
         return SharesAnswer{base, {{1, 2, flag()}}, 3, 4};
       case 37:
         return ReferrersCachedAnswer{base, flag()};
+      case 38:
+        return KeptUploadsAnswer{base, {{digest(), repository()}}, digest()};
+      case 39:
+        return HostPullsAnswer{base, {{{repository(), digest()}, text(), text(), 1}}, 2};
+      case 40:
+        return LastPullsAnswer{base, {1, 2}};
       default:
         return PushedTagAnswer{{base, maybe([this] { return tag_row(); })}, text()};
     }

@@ -32,7 +32,15 @@ TEST_F(Tags, WhoAsksForATagPullsItUnlessItIsAnotherCluster) {
   EXPECT_EQ(http_->get(url("test%2Falpine:v1"), {{"Kraken-Cluster", std::string(32, 'a')}}).status, 200);
   EXPECT_TRUE(pulls_.heard.empty());
   EXPECT_EQ(http_->get(url("test%2Falpine:v1")).status, 200);
-  EXPECT_EQ(pulls_.heard, std::vector<std::string>{"agent test/alpine:v1"});
+  EXPECT_EQ(pulls_.heard, std::vector<std::string>{"test/alpine:v1"});
+
+  EXPECT_EQ(http_->get(url("test%2Falpine:v1"), {{kAgentHeader, "name=web-7&address=10.0.0.7"}}).status, 200);
+  EXPECT_EQ(pulls_.last->request.agent, "web-7");
+  EXPECT_EQ(pulls_.last->request.address, "10.0.0.7");
+  EXPECT_EQ(pulls_.last->request.host, "") << "this port is not the registry's";
+  EXPECT_EQ(http_->get(url("test%2Falpine:v1"), {{kAgentHeader, "name=%1B%5B2J&address=a+b"}}).status, 200);
+  EXPECT_EQ(pulls_.last->request.agent, "");
+  EXPECT_EQ(pulls_.last->request.address, "127.0.0.1");
 }
 
 TEST_F(Tags, WithoutAQuorumAStaleReadAnswersAndSaysHowStale) {
