@@ -739,7 +739,7 @@ using Command = std::variant<Arrive, Commit, Renew, AddRef, RemoveRef, Verified,
                              StampTag, TakeTag, DeleteTagTold, DeleteManifestTold, ForgetVersion, Unref, Enlist,
                              PutSetting, NotePulled, Evict, ExpireHistory, PutTombstone, RaiseRevisions, PrependHistory,
                              CountManifests, NoteManifestsPulled, ForgetCached, RemoveLeftovers, ShortenHold, Disown,
-                             EndAllowance, NoteReferrersCached, PutSettings>;
+                             EndAllowance, NoteReferrersCached, ReleaseUpload, RecordPulls, PutSettings>;
 
 /// "put_manifest"; for logs, metrics and `kraken inspect`.
 std::string_view name(const Command& command);
