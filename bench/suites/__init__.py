@@ -103,5 +103,6 @@ BENCHMARKS: dict[str, Benchmark] = {
     "aged/replace_rows": aged.replace_rows,
     "scale/agents": scale.agents,
     "scale/pull_record": scale.pull_record,
+    "scale/inventory": scale.inventory,
     "scale/threads": scale.threads,
 }
