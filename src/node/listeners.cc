@@ -141,7 +141,7 @@ void Servers::add_admin_routes(http::Router& router) {
   tasks.backend_of = [this](const metadata::state::TaskRow& row) { return jobs_.write_back->backend_of(row); };
   admin::add_task_routes(router, std::move(tasks));
   admin::add_collection_routes(router, {.metadata = metadata_.client.get(), .catalog = storage_.catalog.get(), .blobs = storage_.blobs.get(), .runner = jobs_.runner.get(), .settings = &metadata_.settings, .is_disabled = config_.gc.disabled});
-  admin::add_catalog_routes(router, *storage_.catalog);
+  admin::add_catalog_routes(router, *storage_.catalog, [this](const std::string& name) { return mirrors_->stored_name(name); });
   admin::add_cache_routes(router, *storage_.catalog, *storage_.blobs, *jobs_.cache_expiry);
   admin::add_import_route(router, *jobs_.runner, *storage_.catalog, *external_.backends);
   admin::add_retention_routes(router, *jobs_.runner, *jobs_.retention);

@@ -126,22 +126,16 @@ void append_remotes(std::string& out, const admin::ClusterStatus& status) {
   }
 }
 
-std::string state_text(const admin::NodeStatus& node) {
-  if (node.leaves) return "leaving";
-  if (!node.ready) return "waiting";
-  return !node.takes_no_pushes.empty() ? "no pushes" : "ready";
-}
-
 void append_nodes(std::string& out, const std::vector<admin::NodeStatus>& nodes) {
   Rows rows{{"NODE", "ADDRESS", "STATE", "UPTIME", "LEADS", "LAG", "METADATA / FREE", "BLOBS / FREE", "MEMORY",
              "AGENTS", "VERSION"}};
   for (const admin::NodeStatus& node : nodes) {
     if (!node.up) {
-      rows.push_back({node.label, node.host, "down", "-", "-", "-", "-", "-", "-", "-", "-"});
+      rows.push_back({node.label, node.host, state_of(node), "-", "-", "-", "-", "-", "-", "-", "-"});
       continue;
     }
     const auto& shards = node.groups;
-    rows.push_back({node.label, node.host, state_text(node), human_duration(node.uptime_s),
+    rows.push_back({node.label, node.host, state_of(node), human_duration(node.uptime_s),
                     fmt::format("{} of {}", shards.led, shards.total), fmt::format("{}", shards.lag_entries),
                     disk_text(node, "metadata"), disk_text(node, "blobs"), bytes_text(node.resident_bytes),
                     fmt::format("{}", node.agents_known), fmt::format("{} ({})", node.version, node.commit)});
@@ -183,10 +177,7 @@ void append_backlogs(std::string& out, const admin::ClusterStatus& status) {
   for (const auto& [kind, backlog] : status.tasks)
     if (backlog.waiting > 0) append_to(out, "Tasks:  {}: {}\n", kind, backlog_text(backlog));
   for (const admin::BackendStatus& backend : status.backends)
-    append_to(out, "Backend: {}: {}{}\n", pod_name(backend.name),
-              !backend.why.empty() ? "failing"
-              : backend.written    ? "no failed writes"
-                                   : "read-only",
+    append_to(out, "Backend: {}: {}{}\n", pod_name(backend.name), state_of(backend),
               backend.waiting > 0 ? "; " + backlog_text(backend) : "");
 }
 

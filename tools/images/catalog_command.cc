@@ -25,7 +25,7 @@ struct SearchArguments {
   std::string name, search;
 
   void declare(Options& options) {
-    options.add("--search", search, arg::kText, "List only names that contain this text, ignoring case");
+    options.add("--search", search, arg::kText, "List only names that contain this text, ignoring case, or find an image by its digest");
   }
 };
 
@@ -103,8 +103,10 @@ std::string tag_age(const api::Tag& tag) {
 
 std::string tag_table(const std::vector<api::Tag>& tags) {
   Rows rows{{"TAG", "DIGEST", "REV", "AGE", "BY"}};
-  for (const api::Tag& tag : tags)
+  for (const api::Tag& tag : tags) {
     rows.push_back({tag.tag, tag.digest, std::to_string(tag.revision), tag_age(tag), tag.by.value_or("-")});
+    if (!tag.blocked.empty()) rows.back().push_back("(" + tag.blocked + ")");
+  }
   return format_table(rows);
 }
 
@@ -112,7 +114,11 @@ Outcome list_repositories(const SearchArguments& arguments, const AdminSession& 
   KR_TRY(const auto list,
          all_pages(session, api::kCatalog.repositories, arguments, &api::RepositoryList::repositories));
   Rows rows;
-  for (const auto& repository : list.repositories) rows.push_back({pod_name(repository.name)});
+  for (const auto& repository : list.repositories) {
+    const std::string& reference = repository.reference;
+    const char* const separator = reference.empty() ? "" : reference.contains(':') ? "@" : ":";
+    rows.push_back({pod_name(repository.name) + separator + reference});
+  }
   return list_document(session, "repo_ls", list, format_table(rows));
 }
 
@@ -174,7 +180,8 @@ Outcome show_history(const TagArguments& arguments, const AdminSession& session)
 Commands catalog_commands() {
   return {command_group("repo", "List and delete repositories, and restore deleted images"),
           command<list_repositories, SearchArguments>("repo ls", "List the repositories that you may pull",
-                                                      "Example:\n  kraken repo ls --search team/"),
+                                                      "Examples:\n  kraken repo ls --search team/\n"
+                                                      "  kraken repo ls --search app:v1"),
           command_group("tag", "List, move and delete tags, and show their history"),
           command<list_tags, ListTagsArguments>("tag ls", "List the tags of a repository",
                                                 "Example:\n  kraken tag ls team/app --search rc"),

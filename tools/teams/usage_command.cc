@@ -48,14 +48,22 @@ std::string size_cell(std::optional<std::uint64_t> bytes) {
   return bytes ? human_bytes(static_cast<double>(*bytes)) : "-";
 }
 
+std::string quota_cell(const Usage& team) {
+  return (team.quota_used_bytes ? size_cell(team.quota_used_bytes) + " of " : "") + size_cell(team.quota_bytes);
+}
+
+std::string cached_cell(const Usage& one) {
+  return one.cached_bytes_at_least > 0 ? "at least " + size_cell(one.cached_bytes_at_least)
+                                       : size_cell(one.cached_bytes);
+}
+
 std::string usage_table(const char* title, const std::vector<Usage>& all, bool has_storage) {
   Rows rows{{title, "STORED", "QUOTA", "UNTAGGED", "UNREFERENCED", "CACHED", "UPSTREAM/H", "UPLOADS", "PUSHES/H"}};
   for (const Usage& one : all)
-    rows.push_back({pod_name(one.name), size_cell(one.stored_bytes), size_cell(one.quota_bytes),
-                    size_cell(one.untagged_bytes),
+    rows.push_back({pod_name(one.name), size_cell(one.stored_bytes), quota_cell(one), size_cell(one.untagged_bytes),
                     size_cell(one.unreferenced_bytes) +
                         (one.unreferenced_limit_bytes ? " of " + size_cell(one.unreferenced_limit_bytes) : ""),
-                    size_cell(one.cached_bytes), std::to_string(one.upstream_requests),
+                    cached_cell(one), std::to_string(one.upstream_requests),
                     fmt::format("{} ({})", one.uploads, size_cell(one.upload_bytes)),
                     fmt::format("{} ({})", one.pushes, size_cell(one.pushed_bytes))});
   for (auto& row : rows)
@@ -65,6 +73,8 @@ std::string usage_table(const char* title, const std::vector<Usage>& all, bool h
 
 Outcome usage_outcome(const auto& usage, const AdminSession& cluster) {
   std::string text = usage_table("TEAM", usage.teams, true);
+  for (const Usage& team : usage.teams)
+    if (!team.refusal.empty()) text += "Pushes are refused: " + quote_node(team.refusal) + "\n";
   if (!usage.repositories.empty()) text += "\n" + usage_table("REPOSITORY", usage.repositories, true);
   if (!usage.subjects.empty()) text += "\n" + usage_table("SUBJECT", usage.subjects, false);
   return Outcome(cluster.document("usage", usage, text)).except_on(usage.incomplete, "incomplete: ");

@@ -33,7 +33,12 @@ struct Pinned {
 
 /// In all lists, `next` is the `after` of the next page.
 struct RepositoryList {
-  std::vector<ByName> repositories{};
+  struct Entry {
+    std::string name{};
+    std::string reference{};  // the tag or digest that a search has found in it
+    void fields(this auto& s, auto each) { KR_REQUIRED(name) KR_SPARSE(reference) }
+  };
+  std::vector<Entry> repositories{};
   Text next{};
   void fields(this auto& s, auto each) { KR_REQUIRED(repositories, next) }
 };
@@ -46,8 +51,9 @@ struct Tag : TagChange {
   std::string repository{}, tag{}, digest{};
   std::uint64_t revision = 0;
   std::string origin{};
+  std::string blocked{};  // why the image, one of its platforms or a layer is refused
   void fields(this auto& s, auto each) {
-    KR_SPARSE(repository) KR_REQUIRED(tag, digest, revision) KR_ADDED(time, by, action, origin)
+    KR_SPARSE(repository) KR_REQUIRED(tag, digest, revision) KR_ADDED(time, by, action, origin) KR_SPARSE(blocked)
   }
 };
 

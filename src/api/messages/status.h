@@ -181,8 +181,9 @@ struct BackendStatus : Backlog {
   std::string name{};
   bool written = false;
   std::optional<bool> up{};  // known only if it is written
-  std::string why{};
-  void fields(this auto& s, auto each) { KR_REQUIRED(name, written, up, waiting, oldest_seconds) KR_SPARSE(why) }
+  std::string why{};         // its writes fail, or the upstream cannot be used
+  std::string state{};       // in ClusterStatus: state_of(*this)
+  void fields(this auto& s, auto each) { KR_REQUIRED(name, written, up, waiting, oldest_seconds) KR_SPARSE(why, state) }
 };
 
 struct FailingBackend {
@@ -303,8 +304,9 @@ struct NodeStatus {
   std::vector<ShardView> shards{};
   PullTotals last_hour{};  // with that of its agents
   bool open = false;       // by access.open
+  std::string state{};     // in ClusterStatus: state_of(*this)
   void fields(this auto& s, auto each) {
-    KR_REQUIRED(label, host, weight, up) KR_SPARSE(error, leaves) if (!s.up) return;
+    KR_REQUIRED(label, host, weight, up) KR_SPARSE(error, leaves, state) if (!s.up) return;
     KR_REQUIRED(version, incarnation, blob_store, uptime_s, ready, roles, ring, groups, peers, disk, resident_bytes)
     KR_REQUIRED(uploads, repair, agents_seen, torrents_seen, commit, rollout, hashring, closed_ports)
     KR_REQUIRED(failure_tolerance, traffic, problems, counters, agents_known)
@@ -314,6 +316,11 @@ struct NodeStatus {
     KR_SPARSE(pull_secrets, notes, fenced, tasks, backend_states, agents, shards, open)
   }
 };
+
+/// "down", "leaving", "waiting", "no pushes" or "ready".
+std::string state_of(const NodeStatus& node);
+/// "failing", "no failed writes" or "read-only".
+std::string state_of(const BackendStatus& backend);
 
 struct ShardSummary {
   std::uint64_t total = 0;
@@ -360,9 +367,10 @@ struct ClusterStatus {
   std::optional<RolloutStatus> rollout{};
   PullTotals last_hour{};
   bool is_brief = false;
+  std::optional<RingStatus> ring{};  // newest_ring()
   void fields(this auto& s, auto each) {
     KR_REQUIRED(words, asked, nodes, summary, repair, links, remotes, tasks, backends, problems, at, traffic, health)
-    KR_ADDED(last_hour) KR_SPARSE(next, zone_risks, backup, rollout) if (s.is_brief) return;
+    KR_ADDED(last_hour) KR_SPARSE(next, zone_risks, backup, rollout, ring) if (s.is_brief) return;
     KR_REQUIRED(shards, agents)
   }
   /// Its epoch is 0 if no node has a ring.

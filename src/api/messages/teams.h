@@ -66,12 +66,17 @@ struct Usage {
   std::uint64_t pushes = 0, pushed_bytes = 0, upstream_requests = 0;  // in the last hour
   std::optional<std::uint64_t> unreferenced_limit_bytes{};
   std::uint64_t cached_manifests = 0;  // those of `manifests` that came from an upstream or a bucket
-  // Under a quota or for a pattern, unless counting takes too long:
+  // Unless counting takes too long; the former only under a quota or for a pattern:
   std::optional<std::uint64_t> untagged_bytes{}, cached_bytes{};
+  std::uint64_t cached_bytes_at_least = 0;  // what has been counted so far, in place of `cached_bytes`
+  // Of all repositories under the quota, also those that the report leaves out:
+  std::optional<std::uint64_t> quota_used_bytes{};
+  std::string refusal{};  // what their pushes are told
   void fields(this auto& s, auto each) {
     KR_REQUIRED(name, stored_bytes, manifests, unreferenced_bytes, uploads, upload_bytes, pushes, pushed_bytes,
                 upstream_requests)
     KR_SPARSE(subject, quota_bytes, unreferenced_limit_bytes, cached_manifests, untagged_bytes, cached_bytes)
+    KR_SPARSE(cached_bytes_at_least, quota_used_bytes, refusal)
   }
   void add(const Usage& other);
 };

@@ -215,7 +215,9 @@ net::Task<registry::Page> Catalog::repositories(std::string after, std::size_t c
 }
 
 net::Task<metadata::TagHistory> Catalog::history(QualifiedTag name) {
-  auto imported = co_await prepare_tag_change(*this, name.repository, name.tag);
+  Result<> imported;
+  // An upstream tells no history, so asking it would only cache a tag that nobody has pulled.
+  if (!has_upstream(name.repository)) imported = co_await prepare_tag_change(*this, name.repository, name.tag);
   if (imported && importer_) imported = co_await importer_->history(name);
   KR_CO_TRY(auto recorded, co_await metadata::recorded_history(metadata_, name));
   if (!recorded.events.empty()) co_return recorded;  // also during the backend's outage

@@ -151,6 +151,9 @@ ClusterStatus cluster_status(std::vector<NodeStatus> nodes, std::size_t nodes_in
   merge_shards(out);
   merge_agents(out);
   for (const NodeStatus& node : out.nodes) add_up(out, node);
+  for (NodeStatus& node : out.nodes) node.state = state_of(node);
+  for (BackendStatus& backend : out.backends) backend.state = state_of(backend);
+  out.ring = out.newest_ring();
   count_repaired_shards(out);
   out.next = next_node(out, max_replica);
   out.words = promise(nodes_in_ring, max_replica, *out.next);

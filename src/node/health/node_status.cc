@@ -207,7 +207,9 @@ std::vector<Problem> current_problems(const NodeStatus& node, const StatusDeps& 
     const std::string& label = peer.label;
     const bool is_member =
         std::ranges::any_of(ring->nodes, [&](const auto& one) { return one.active() && one.label == label; });
-    if (!is_member || peer.up || !peer.way.empty() || !peer.refused.empty()) continue;
+    if (!is_member || !peer.way.empty() || !peer.refused.empty()) continue;
+    // A node that is paused or hung keeps its connections, so only its silence tells.
+    if (peer.up && !peer.heard_ms) continue;
     const Duration silence =
         peer.heard_ms ? Duration(std::chrono::milliseconds(*peer.heard_ms)) : system_clock().monotonic() - deps.started;
     if (silence < kCutFor) continue;

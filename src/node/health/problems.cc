@@ -174,16 +174,19 @@ void explain_quorum_loss(Problems& all, const ClusterStatus& status) {
   const auto cause = std::ranges::find_if(all, of_kind(ProblemCode::kNoLeader));
   if (missing.empty() || cause == all.end()) return;
   cause->subject = fmt::format("{}", fmt::join(missing, ", "));
+  std::string metadata_path;
+  std::vector<std::string> stopped;
+  for (const NodeStatus& node : status.nodes) {
+    if (!missing.contains(node.label) && node.disk.contains("metadata")) metadata_path = node.disk.at("metadata").path;
+    if (missing.contains(node.label) && !node.up) stopped.push_back(node.label);
+  }
+  const std::string recovery =
+      "kraken repair --offline recover --dry-run --config /etc/kraken/node.yaml --data " + shell_quote(metadata_path);
   cause->text = fmt::format(
       "no quorum without {} (down, or on an empty disk); {}. Start the missing nodes, and nothing is lost. Only if "
-      "their "
-      "disks are permanently lost, stop the other nodes and preview a recovery",
-      cause->subject, cause->text);
-  std::string metadata_path;
-  for (const NodeStatus& node : status.nodes)
-    if (!missing.contains(node.label) && node.disk.contains("metadata")) metadata_path = node.disk.at("metadata").path;
-  cause->next =
-      "kraken repair --offline recover --dry-run --config /etc/kraken/node.yaml --data " + shell_quote(metadata_path);
+      "their disks are permanently lost, stop the other nodes and preview a recovery with `{}`",
+      cause->subject, cause->text, recovery);
+  cause->next = stopped.empty() ? recovery : fmt::format("kraken heal  # on {}", fmt::join(stopped, ", "));
   std::erase_if(all, [&](const Problem& problem) {
     if (problem.is(ProblemCode::kDown) || problem.is(ProblemCode::kRefused))
       return missing.contains(problem.subject) || missing.contains(problem.node) || problem.node.empty();

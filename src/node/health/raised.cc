@@ -36,6 +36,8 @@ void derive_problem_fields(NodeStatus& node, const RaisedProblems& raised) {
     if (one.code == kOpenPeers) node.open_peers = one.text;
     if (one.code == kConflict) node.conflicts.push_back(one.text);
     if (one.code == kBackend && one.subject.name == kBackendOwnership) node.foreign_backends.push_back(one.text);
+    if (one.code == kBackend && node.backend_states.contains(one.subject.name))
+      node.backend_states.at(one.subject.name).why = one.text;
   }
 }
 

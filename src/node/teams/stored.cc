@@ -1,7 +1,7 @@
 #include "src/node/teams/stored.h"
 
 #include "src/core/repository_pattern.h"
-#include "src/net/parallel.h"
+#include "src/net/each.h"
 #include "src/node/metadata/pages.h"
 
 namespace kraken::teams {
@@ -34,11 +34,10 @@ net::Task<> add_garbage(metadata::Client& metadata, metadata::ShardId shard, sta
   return for_each_row(metadata::Pages(metadata, shard, std::move(query), read), add);
 }
 
+/// Ends at the first shard that fails, because without a quorum each one would wait for a leader.
 net::Task<> on_each_shard(const metadata::Shards& shards, std::function<net::Task<>(metadata::ShardId)> work) {
-  std::vector<net::Task<>> tasks;
-  for (std::uint32_t i = 0; i < shards.count(); ++i) tasks.push_back(work(shards.at(i)));
-  for (const auto& done : co_await net::parallel(std::move(tasks), kReadsAtOnce)) KR_CO_CHECK(done);
-  co_return Result<>();
+  const auto step = [&](std::size_t i) { return work(shards.at(static_cast<std::uint32_t>(i))); };
+  co_return co_await net::for_each_index(shards.count(), kReadsAtOnce, step);
 }
 
 }  // namespace

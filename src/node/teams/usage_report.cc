@@ -4,6 +4,7 @@
 #include "src/api/teams.h"
 #include "src/core/repository_pattern.h"
 #include "src/net/deadline.h"
+#include "src/net/each.h"
 #include "src/node/upkeep/untagged.h"
 
 namespace kraken::teams {
@@ -13,9 +14,12 @@ std::vector<Usage> largest_first(const std::map<std::string, Usage>& by_name) {
   std::vector<Usage> all;
   for (const auto& [name, usage] : by_name) all.emplace_back(usage).name = name;
   std::ranges::sort(all, {}, [](const Usage& one) {
-    return std::tuple(UINT64_MAX - one.stored_bytes - one.unreferenced_bytes - one.upload_bytes,
-                      UINT64_MAX - one.pushed_bytes, std::string_view(one.name));
+    const std::uint64_t on_disk =
+        one.stored_bytes + one.cached_bytes_at_least + one.unreferenced_bytes + one.upload_bytes;
+    return std::tuple(UINT64_MAX - on_disk, UINT64_MAX - one.pushed_bytes, std::string_view(one.name));
   });
+  for (Usage& one : all)
+    if (one.cached_bytes) one.cached_bytes_at_least = 0;
   return all;
 }
 
@@ -28,6 +32,37 @@ void add_to(std::map<std::string, Usage>& sums, const std::string& name, const U
     sum.*field = sum.*field && row.*field ? std::optional(*(sum.*field) + *(row.*field)) : std::nullopt;
 }
 
+/// A push or a delete of a manifest changes it.
+std::string key_of(const Usage& repository) {
+  return fmt::format("{} {} {}", repository.name, repository.manifests, repository.stored_bytes);
+}
+
+void set_cached(Usage& repository, const tasks::RepositorySize& size) {
+  repository.cached_bytes_at_least = size.bytes - std::min(size.bytes, repository.stored_bytes);
+  if (size.is_complete) repository.cached_bytes = repository.cached_bytes_at_least;
+}
+
+/// Returns a pattern that also covers every quota over a repository of `pattern`.
+std::string with_quotas(const std::string& pattern, const Quotas::Limits& limits) {
+  const std::string own = pattern.substr(0, pattern.find('*'));
+  std::optional<std::string> shortest;
+  for (const auto& [team, limit] : limits) {
+    const std::string prefix = team.substr(0, team.find('*'));
+    if (own.starts_with(prefix) || prefix.starts_with(own)) shortest = std::min(shortest.value_or(own), prefix);
+  }
+  return shortest ? *shortest + "**" : pattern;
+}
+
+void apply_limit(Usage& team, std::uint64_t limit, TeamBytes whole) {
+  whole.limit = limit;
+  team.quota_bytes = limit;
+  team.quota_used_bytes = whole.stored;
+  team.unreferenced_limit_bytes = kUnreferencedFactor * std::min(limit, UINT64_MAX / kUnreferencedFactor);
+  Result<> room = check_stored(whole);
+  if (room) room = check_unreferenced(whole, 0, false);
+  if (!room) team.refusal = room.error().detail;
+}
+
 }  // namespace
 
 net::Task<UsageReport> UsageReporter::own_traffic() {
@@ -36,12 +71,11 @@ net::Task<UsageReport> UsageReporter::own_traffic() {
   co_return own;
 }
 
-net::Task<> UsageReporter::survey(Usage& repository, MonotonicTime deadline) {
+net::Task<> UsageReporter::count_untagged(Usage& repository, MonotonicTime deadline) {
   metadata::Client& metadata = service_.deps.metadata;
   KR_CO_TRY(const Repository name, Repository::parse(repository.name));
   const WallTime began = system_clock().wall();
-  // A push or a delete of a manifest changes the key.
-  const std::string key = fmt::format("{} {} {}", repository.name, repository.manifests, repository.stored_bytes);
+  const std::string key = key_of(repository);
   if (const auto known = untagged_.find(key, began)) {
     repository.untagged_bytes = *known;
   } else {
@@ -50,10 +84,42 @@ net::Task<> UsageReporter::survey(Usage& repository, MonotonicTime deadline) {
     if (const WallTime now = system_clock().wall(); now - began > std::chrono::milliseconds(500))
       untagged_.add(key, repository.untagged_bytes, now + 20 * (now - began), now);
   }
-  if (repository.cached_manifests == 0) repository.cached_bytes = 0;
-  if (repository.cached_bytes || system_clock().monotonic() > deadline) co_return Result<>();
-  const auto size = co_await net::with_deadline(deadline - system_clock().monotonic(), sizes_.of(name));
-  if (size && size->is_complete) repository.cached_bytes = size->bytes - std::min(size->bytes, repository.stored_bytes);
+  co_return Result<>();
+}
+
+net::Task<> UsageReporter::count_cached(std::vector<Usage>& repositories) {
+  constexpr std::size_t kScansAtOnce = 6;
+  const MonotonicTime began = system_clock().monotonic();
+  const MonotonicTime deadline = began + std::chrono::seconds(4);
+  std::vector<Usage*> open;
+  for (Usage& one : repositories) {
+    if (one.cached_manifests == 0) {
+      one.cached_bytes = 0;
+    } else if (const auto known = cached_.find(key_of(one), system_clock().wall())) {
+      set_cached(one, *known);
+    } else {
+      open.push_back(&one);
+    }
+  }
+  std::vector<std::pair<Usage*, tasks::RepositorySize>> counted;
+  const auto count = [&](std::size_t i) -> net::Task<> {
+    const Duration left = deadline - system_clock().monotonic();
+    const auto name = Repository::parse(open[i]->name);
+    if (left <= Duration::zero() || !name) co_return Result<>();
+    const auto size = co_await net::with_deadline(left, sizes_.of(*name));
+    if (size) counted.emplace_back(open[i], *size);
+    co_return Result<>();
+  };
+  // Small ones first, so that one that never ends in time holds up no other.
+  std::ranges::sort(open, {}, &Usage::cached_manifests);
+  KR_CO_CHECK(co_await net::for_each_index(open.size(), kScansAtOnce, count));
+  // Any user can ask, so a long count is reused.
+  const WallTime now = system_clock().wall();
+  const Duration kept = 50 * (system_clock().monotonic() - began);
+  for (const auto& [repository, size] : counted) {
+    set_cached(*repository, size);
+    cached_.add(key_of(*repository), size, now + kept, now);
+  }
   co_return Result<>();
 }
 
@@ -77,23 +143,33 @@ net::Task<UsageReport> UsageReporter::report(const http::RequestHead& head, std:
     return wanted.matches(name) && (may(head, http::Verb::kPull, name) || may(head, http::Verb::kAdmin, name));
   };
   Names incomplete;
-  KR_CO_TRY(auto rows, co_await gather(pattern, incomplete));
+  const Quotas::Limits limits = service_.quotas.limits();
+  KR_CO_TRY(auto rows, co_await gather(with_quotas(pattern, limits), incomplete));
+  std::map<std::string, TeamBytes> wholes;
+  for (const Usage& row : rows) {
+    for (const std::string& team : service_.quotas.teams_of(row.name)) {
+      TeamBytes& whole = wholes.try_emplace(team, TeamBytes{team}).first->second;
+      whole.stored += row.stored_bytes;
+      whole.unreferenced += row.unreferenced_bytes;
+      whole.open_here += row.upload_bytes;
+    }
+  }
+  std::erase_if(rows, [&](const Usage& row) { return !is_shown(row.name); });
+  KR_CO_CHECK(co_await count_cached(rows));
   std::map<std::string, Usage> teams, repositories, subjects;
   const MonotonicTime deadline = system_clock().monotonic() + std::chrono::seconds(2);
   for (Usage& row : rows) {
-    if (!is_shown(row.name)) continue;
     if (const auto name = Repository::parse(row.name);
         name && row.manifests > 0 && (lists_repositories || service_.quotas.covers(*name)))
-      KR_CO_CHECK(co_await survey(row, deadline));
+      KR_CO_CHECK(co_await count_untagged(row, deadline));
     for (const std::string& team : service_.quotas.teams_of(row.name)) add_to(teams, team, row);
     if (lists_repositories) add_to(repositories, row.name, row);
     if (!row.subject.empty()) subjects[row.subject].add(row);
   }
-  for (const auto& [team, limit] : service_.quotas.limits()) {
+  for (const auto& [team, limit] : limits) {
     if (!teams.contains(team) && !is_shown(team)) continue;
     add_to(teams, team, {});
-    teams[team].quota_bytes = limit;
-    teams[team].unreferenced_limit_bytes = kUnreferencedFactor * std::min(limit, UINT64_MAX / kUnreferencedFactor);
+    apply_limit(teams[team], limit, wholes.try_emplace(team, TeamBytes{team}).first->second);
   }
   co_return UsageReport{largest_first(teams), largest_first(repositories), largest_first(subjects),
                         std::move(incomplete)};

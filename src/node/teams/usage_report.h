@@ -18,14 +18,17 @@ class UsageReporter {
   net::Task<UsageReport> own_traffic();
 
  private:
-  /// Fills in `untagged_bytes` and `cached_bytes`, unless that takes beyond the deadline.
-  net::Task<> survey(Usage& repository, MonotonicTime deadline);
+  /// Fills in `untagged_bytes`, unless that takes beyond the deadline.
+  net::Task<> count_untagged(Usage& repository, MonotonicTime deadline);
+  /// Fills in `cached_bytes` of as many as a few seconds allow. The next call continues with the others.
+  net::Task<> count_cached(std::vector<Usage>& repositories);
   net::Task<std::vector<Usage>> gather(std::string pattern, Names& incomplete);
 
   Service& service_;
   const peers::Nodes& nodes_;
   tasks::RepositorySizes sizes_{service_.deps.metadata};
   TtlCache<std::optional<std::uint64_t>> untagged_{CacheKind::kUntaggedSizes};
+  TtlCache<tasks::RepositorySize> cached_{CacheKind::kRepositorySizes};
 };
 
 }  // namespace kraken::teams

@@ -25,8 +25,9 @@ def public_key_hash(host):
 
 class Browser:
     def __init__(self, host, user, screenshots=None, port=14002):
+        """Without a user, the node has neither TLS nor logins."""
         self.screenshots = screenshots
-        self.origin = f"https://{host}:{port}"
+        self.origin = f"{'https' if user else 'http'}://{host}:{port}"
         self.path = "/" if port == 14002 else "/console"
         options = webdriver.ChromeOptions()
         options.binary_location = require_program("chromium")
@@ -38,7 +39,7 @@ class Browser:
             "--hide-scrollbars",
             "--no-proxy-server",
             f"--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE {host}",
-            f"--ignore-certificate-errors-spki-list={public_key_hash(host)}",
+            *([f"--ignore-certificate-errors-spki-list={public_key_hash(host)}"] if user else []),
         ):
             options.add_argument(argument)
         options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
@@ -46,8 +47,8 @@ class Browser:
         self.run = self.driver.execute_script
         try:
             self.emulate(1280, "light")
-            self.driver.get(f"https://{user}:{PASSWORD}@{host}:{port}{self.path}")  # answers the Basic challenge
-            self.expect(user, within="#session")
+            self.driver.get(self.origin.replace("//", f"//{user}:{PASSWORD}@" if user else "//") + self.path)  # answers the Basic challenge
+            self.expect(user or "Authentication is off", within="#session")
         except BaseException:
             self.close()
             raise
@@ -64,6 +65,12 @@ class Browser:
 
     def texts(self, selector):
         return self.run("return [...document.querySelectorAll(arguments[0])].map(element => element.innerText.trim())", selector)
+
+    def rows(self, within):
+        """The rows of the tables there, as text by column."""
+        script = """return [...document.querySelectorAll(`${arguments[0]} tbody tr`)].map(row =>
+          Object.fromEntries([...row.cells].map(cell => [cell.dataset.label, cell.innerText])))"""
+        return [{column: " ".join(text.split()) for column, text in row.items()} for row in self.run(script, within)]
 
     def wait(self, condition, what):
         try:

@@ -131,7 +131,7 @@ def test_users_see_only_what_they_may_pull(site):
         browser.expect_rows(["public/base", "team-b/chart"])
         assert browser.texts("#menu a") == ["Repositories", "Usage"]
         browser.press("1.0.0")
-        browser.expect("helm pull oci://localhost:16000/team-b/chart --version 1.0.0", f"{site.nodes[0].host}:5000/team-b/chart")
+        browser.expect("helm pull --plain-http oci://localhost:16000/team-b/chart --version 1.0.0", f"{site.nodes[0].host}:5000/team-b/chart")
         assert browser.errors() == []
         browser.open(f"image?name={APP}")
         browser.expect("does not have pull permission")
@@ -210,8 +210,8 @@ def test_a_list_of_cached_tags_does_not_use_the_upstream_quota(site, browser, mo
     upstream = Mock(wraps=site.upstream.answer)
     monkeypatch.setattr(site.upstream, "answer", upstream)
     browser.open("tags?name=upstream/app")
-    browser.expect("stable", "None", within="tr")
-    assert [call.args[0].path for call in upstream.call_args_list if "/blobs/" not in call.args[0].path] == []
+    browser.expect("stable", "Not cached", within="tr")
+    assert upstream.call_args_list == []
 
 
 def test_odd_images_are_shown_as_text(site, browser):
@@ -256,6 +256,20 @@ def browse_many_tags(node, browser, count):
 
 def test_tags_are_paged_and_searched(site, browser):
     print(dict(browse_many_tags(site.nodes[0], browser, 60)))
+    tags = [f"build-{number:06}" for number in range(60)]
+    browser.search("build")
+    for page in (tags[:25], tags[25:50]):
+        browser.expect_rows(page)
+        browser.press("Next")
+    browser.press(tags[-1])
+    browser.expect("Layers")
+    browser.driver.back()
+    browser.expect_rows(tags[50:])
+    browser.press("Previous")
+    browser.expect_rows(tags[25:50])
+    browser.open(f"tags?name=team-a/builds&after={tags[49]}")
+    browser.press("First page")
+    browser.expect_rows(tags[:25])
 
 
 @pytest.mark.long
@@ -349,7 +363,7 @@ def test_preheat_progress(site, browser):
 def test_usage_shows_teams_and_their_quotas(site, browser):
     assert site.run("quota", "set", "team-b/**", "5GB").returncode == 0
     browser.open("usage")
-    browser.expect("team-b/**", "0% of 5", within=card("Teams"))
+    browser.expect("team-b/**", "of 5.0 GB", within=card("Teams"))
     browser.audit("usage")
     browser.press("team-b/**")
     browser.expect("team-b/chart", within=card("Repositories"))
@@ -359,7 +373,7 @@ def test_backups_and_backends(site, browser):
     assert site.run("backup", "create").returncode == 0
     browser.open("storage")
     browser.expect("0 2 * * *", "Complete", within=card("Backups"))
-    browser.expect("Up", "Read-only", within=card("Backends"))
+    browser.expect("No failed writes", "Read-only", within=card("Backends"))
     browser.expect("origin2", "days", within=card("Certificate expiry"))
     browser.audit("storage")
     browser.press("Jobs")

@@ -379,5 +379,6 @@ def test_a_removed_node_is_no_problem_but_two_lost_disks_are(cluster: Production
         assert status.returncode == 4 and "repair replace" not in status.stdout
     for node in staying:
         node.kill()
-    preview = cluster.run(*problem["next"].replace("/etc/kraken/node.yaml", staying[0].config).replace("'", "").split()[1:])
+    assert problem["next"] == "kraken heal  # on origin2"
+    preview = cluster.run(*problem["text"].split("`")[1].replace("/etc/kraken/node.yaml", staying[0].config).replace("'", "").split()[1:])
     assert preview.returncode == 0 and "Nothing was written" in preview.stdout, preview

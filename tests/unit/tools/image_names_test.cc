@@ -15,7 +15,7 @@ TEST(PodName, IsTheNameInAPodsSpecification) {
 }
 
 TEST(PodName, LeavesOtherNamesAlone) {
-  for (const char* name : {"", "team/app", "ns--", "ns--/app", "ns--host", "dns--a/app", "~other:x"})
+  for (const char* name : {"", "team/app", "ns--", "ns--/app", "ns--host", "dns--a/app", "team/ns--a/app", "~other:x"})
     EXPECT_EQ(pod_name(name), name);
 }
 

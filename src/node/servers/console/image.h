@@ -1,6 +1,6 @@
 #pragma once
 // What the console shows of one manifest. Unlike a registry GET, this does not count as a pull for retention and
-// webhooks. Threads: any loop.
+// webhooks, and it never asks an upstream. Threads: any loop.
 
 #include <nlohmann/json_fwd.hpp>
 #include <string>
@@ -18,7 +18,8 @@ struct ImageSources {
 
 /// {"digest", "media_type", "artifact_type", "manifest", "config"?, "referrers": [{"digest", "artifact_type",
 /// "annotations"}], "warnings": [why a part is missing]}. Manifest, config and annotations are JSON text, as pushed.
-/// With `local_only`, backends are not searched for manifests: a list of tags must not use up an upstream's quota.
+/// "cached" is true for an upstream's image. "blocked" has the reason of a block; a manifest that is itself blocked is
+/// left out. With `local_only`, writable backends are not searched either, which a list of tags cannot afford.
 net::Task<nlohmann::ordered_json> describe_image(ImageSources sources, content::Permit permit, std::string reference,
                                                  bool local_only);
 

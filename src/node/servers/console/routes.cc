@@ -1,5 +1,6 @@
 #include "src/node/servers/console/routes.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "http/request_info.h"
@@ -10,6 +11,7 @@
 #include "src/node/servers/console/agents.h"
 #include "src/node/servers/console/files.h"
 #include "src/node/servers/console/image.h"
+#include "storage/backend/pod_names.h"
 
 namespace kraken::console {
 
@@ -38,11 +40,26 @@ net::Task<void> get_file(Exchange& exchange, std::string name) {
 
 net::Task<void> get_index(Exchange& exchange) { return get_file(exchange, "index.html"); }
 
+/// The arguments of JavaScript's replace().
+json renamings_of(backend::NamesIn text) {
+  json all = json::array();
+  for (auto [pattern, replacement] : backend::renamings(text)) {
+    std::ranges::replace(replacement, '\\', '$');
+    all.push_back(json::array({pattern, replacement}));
+  }
+  return all;
+}
+
 net::Task<void> get_session(const Deps& deps, Exchange& exchange) {
   const http::RequestHead& request = exchange.request();
   const bool is_admin_port = request.route.ports.has(api::kAdminPort);
+  const bool is_admin = may(request, http::Verb::kAdmin, http::kEveryRepository);
+  const json renamings{{"name", renamings_of(backend::NamesIn::kName)},
+                       {"sentence", renamings_of(backend::NamesIn::kSentence)}};
   return api::reply(exchange, json{{"subject", request.subject.name.empty() ? json() : json(request.subject.name)},
-                                   {"admin", is_admin_port && may(request, http::Verb::kAdmin, http::kEveryRepository)},
+                                   {"admin", is_admin_port && is_admin},
+                                   {"cluster_admin", is_admin},
+                                   {"renamings", renamings},
                                    {"team_admin", deps.administers_any && deps.administers_any(request)},
                                    {"node", deps.status.self},
                                    {"version", build_version()},

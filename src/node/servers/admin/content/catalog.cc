@@ -10,6 +10,8 @@
 #include "src/api/teams.h"
 #include "src/base/human.h"
 #include "src/base/text.h"
+#include "src/net/each.h"
+#include "src/node/catalog/blocked.h"
 #include "src/node/catalog/lookup.h"
 #include "src/node/catalog/undelete.h"
 #include "src/node/upkeep/repository_size.h"
@@ -27,6 +29,7 @@ using metadata::Expectation;
 using metadata::state::kPageMax;
 
 constexpr int kScansMax = 200;  // of up to kPageMax names each, per request
+constexpr int kLookupsMax = 200;  // of a searched tag or digest, per request
 
 /// Returns the size of a page.
 Result<std::uint32_t> limit_of(const Search& search) {
@@ -36,6 +39,11 @@ Result<std::uint32_t> limit_of(const Search& search) {
 }
 
 bool matches(const Search& search, const std::string& name) { return lower_case(name).contains(lower_case(search.q)); }
+
+/// By a part of its name, or by the start of its digest.
+bool matches(const Search& search, const TagName& tag, const metadata::TagRow& row) {
+  return search.q.contains(':') ? row.digest.str().starts_with(search.q) : matches(search, tag.str());
+}
 
 api::TagChange change_of(const metadata::state::TagChange& change) {
   api::TagChange out{.by = api::unless_empty(change.actor)};
@@ -54,6 +62,12 @@ api::Tag tag_of(const TagName& tag, const metadata::TagRow& row, std::string rep
           std::string(metadata::state::name(row.provenance.origin))};
 }
 
+net::Task<> mark_if_blocked(Catalog& catalog, Repository repository, api::Tag& tag) {
+  KR_CO_TRY(const Digest digest, Digest::parse(tag.digest));
+  KR_CO_TRY(tag.blocked, co_await catalog::why_blocked(catalog.metadata(), std::move(repository), digest));
+  co_return Result<>();
+}
+
 net::Task<> respond_with_conflict(http::Exchange& exchange, const std::optional<registry::TagValue>& row) {
   return exchange.reply(412, {{"Content-Type", "text/plain; charset=utf-8"}},
                         row ? fmt::format("the tag has changed: it is at revision {} and points to {}\n", row->revision,
@@ -61,24 +75,34 @@ net::Task<> respond_with_conflict(http::Exchange& exchange, const std::optional<
                             : "the tag has changed: it does not exist\n");
 }
 
-net::Task<api::RepositoryList> list_repositories(Catalog& catalog, const http::RequestHead& head, Search search) {
+net::Task<api::RepositoryList> list_repositories(StoredNames stored_names, Catalog& catalog,
+                                                 const http::RequestHead& head, Search search) {
   KR_CO_TRY(const std::uint32_t limit, limit_of(search));
-  std::vector<api::ByName> found;
+  KR_CO_TRY(const auto wanted, co_await ImageSearch::of(catalog.metadata(), std::move(stored_names), search.q));
+  std::vector<api::RepositoryList::Entry> found;
+  int lookups = 0;
+  const auto is_full = [&] { return found.size() == search.limit || lookups == kLookupsMax; };
   std::string last_visible;  // a cursor must not reveal any other name
   bool more = true;
-  for (int scans = 0; more && found.size() < search.limit && scans < kScansMax; ++scans) {
+  for (int scans = 0; more && !is_full() && scans < kScansMax; ++scans) {
     KR_CO_TRY(const auto page,
               co_await catalog.stored_repositories(search.after, scans == 0 && search.q.empty() ? limit : kPageMax));
     more = page.more;
     for (const Repository& repository : page.repositories) {
       search.after = repository.str();
       if (!may(head, http::Verb::kPull, repository.str())) continue;
-      if (found.size() == search.limit) {
+      if (is_full()) {
         more = true;
         break;
       }
       last_visible = repository.str();
-      if (matches(search, last_visible)) found.push_back({last_visible});
+      if (wanted.names(repository)) {
+        found.push_back({.name = last_visible});
+      } else if (wanted.may_find(repository)) {
+        ++lookups;
+        KR_CO_TRY(const bool has_it, co_await wanted.find(repository));
+        if (has_it) found.push_back({.name = last_visible, .reference = wanted.reference()});
+      }
     }
   }
   if (more && last_visible.empty())
@@ -99,7 +123,7 @@ net::Task<api::TagList> list_newest_tags(Catalog& catalog, Repository repository
       co_return fail(Code::kTooLarge, "cannot sort more than {} tags by time; sort by name", kScansMax * kPageMax);
     for (const auto& named : page.tags) {
       after = named.tag.str();
-      if (!matches(search, after) || (!search.signatures && metadata::names_subject(after))) continue;
+      if (!matches(search, named.tag, named.row) || (!search.signatures && metadata::names_subject(after))) continue;
       const auto move = named.row.last_move();
       std::string cursor = fmt::format("{:016x}{:016x}{}", ~move.change.time_ms, ~move.revision, after);
       if (cursor > search.after) newest.emplace(std::move(cursor), named);
@@ -151,8 +175,7 @@ net::Task<api::RepositorySize> get_size(const std::shared_ptr<tasks::RepositoryS
                                 usage->manifests, usage->imported, usage->bytes};
 }
 
-net::Task<api::TagList> list_tags(Catalog& catalog, Search search) {
-  KR_CO_TRY(const Repository repository, Repository::parse(search.name));
+net::Task<api::TagList> find_tags(Catalog& catalog, Repository repository, Search search) {
   KR_CO_TRY(const std::uint32_t limit, limit_of(search));
   if (search.sort == "time") co_return co_await list_newest_tags(catalog, repository, search);
   if (search.sort != "name") co_return fail(Code::kInvalidArgument, "sort must be name or time");
@@ -169,10 +192,20 @@ net::Task<api::TagList> list_tags(Catalog& catalog, Search search) {
         break;
       }
       search.after = tag.str();
-      if (matches(search, search.after)) found.push_back(tag_of(tag, row));
+      if (matches(search, tag, row)) found.push_back(tag_of(tag, row));
     }
   }
   co_return api::TagList{repository.str(), std::move(found), more ? search.after : api::Text()};
+}
+
+net::Task<api::TagList> list_tags(Catalog& catalog, Search search) {
+  constexpr std::size_t kChecksAtOnce = 16;
+  KR_CO_TRY(const Repository repository, Repository::parse(search.name));
+  KR_CO_TRY(api::TagList list, co_await find_tags(catalog, repository, std::move(search)));
+  const auto mark = [&](std::size_t i) { return mark_if_blocked(catalog, repository, list.tags[i]); };
+  if (!catalog.metadata().blocks().empty())
+    KR_CO_CHECK(co_await net::for_each_index(list.tags.size(), kChecksAtOnce, mark));
+  co_return list;
 }
 
 net::Task<metadata::TagRow> existing_tag(Catalog& catalog, QualifiedTag name) {
@@ -188,7 +221,9 @@ net::Task<api::Tag> get_tag(Catalog& catalog, Change request) {
     if (!pulled.row) co_return fail(Code::kNotFound, "tag {} not found", name.str());
   }
   KR_CO_TRY(const auto row, co_await existing_tag(catalog, name));
-  co_return tag_of(name.tag, row, name.repository.str());
+  api::Tag tag = tag_of(name.tag, row, name.repository.str());
+  KR_CO_CHECK(co_await mark_if_blocked(catalog, name.repository, tag));
+  co_return tag;
 }
 
 net::Task<api::TagHistory> get_history(Catalog& catalog, Change request) {
@@ -285,9 +320,9 @@ net::Task<> delete_tag(Catalog& catalog, http::Exchange& exchange, Change reques
 
 }  // namespace
 
-void add_catalog_routes(http::Router& router, catalog::Catalog& catalog) {
+void add_catalog_routes(http::Router& router, catalog::Catalog& catalog, StoredNames stored_names) {
   const api::Binder serve(router, std::ref(catalog));
-  serve(api::kCatalog.repositories, list_repositories);
+  serve(api::kCatalog.repositories, std::bind_front(list_repositories, std::move(stored_names)));
   serve(api::kCatalog.tags, list_tags);
   serve(api::kCatalog.untagged, list_untagged);
   serve(api::kCatalog.size, std::bind_front(get_size, std::make_shared<tasks::RepositorySizes>(catalog.metadata())));

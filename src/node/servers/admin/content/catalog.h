@@ -6,9 +6,10 @@
 
 #include "http/router.h"
 #include "src/node/catalog/catalog.h"
+#include "src/node/servers/admin/content/image_search.h"
 
 namespace kraken::admin {
 
-void add_catalog_routes(http::Router& router, catalog::Catalog& catalog);
+void add_catalog_routes(http::Router& router, catalog::Catalog& catalog, StoredNames stored_names = {});
 
 }  // namespace kraken::admin

@@ -1,37 +1,55 @@
-// Users, permissions, robot tokens and blocked digests. The node decides what of them the viewer gets.
+// Permissions, users, robot tokens and blocked digests. The node decides what of them the viewer gets.
 
 import {get, poll} from "./api.js";
 import {html, render} from "./dom.js";
-import {badge, card, digest, empty, heading, strong, table, time} from "./widgets.js";
+import {podName} from "./format.js";
+import {badge, card, digest, empty, footnote, heading, prose, strong, table, time} from "./widgets.js";
 
 const list = values => values.join(", ") || null;
+const subject = ({name, disabled}) => [strong(name), disabled && [" ", badge("Disabled", "bad")]];
 
+/** Adds the column only if the node names the entries' sources. */
+const entries = (items, columns) =>
+  table(items, items.some(item => item.source) ? {...columns, Source: item => item.source} : columns);
+
+// Each of these returns why the viewer gets no such list, or nothing.
+const needsLogins = session => !session.subject && "Authentication is off, so anyone may do anything.";
+const needsAdmin = session => !session.cluster_admin && "Only the cluster's administrator may see these.";
+const needsAdminPort = session => needsAdmin(session) || (!session.admin && "These are shown only on the admin port.");
+
+const RIGHTS = "/rights?groups=true";
 const SECTIONS = [
-  ["Permissions", "/rights", ({rules}) => table(rules, {
-    Subject: rule => strong(rule.to), May: rule => list(rule.may), Repositories: rule => rule.repositories,
-  }, "None was granted with `kraken grant`. Those in the configuration are not shown.")],
-  ["Users", "/rights", ({users}) => table(users, {User: user => strong(user.name)}, "None was added with `kraken user add`.")],
-  ["Groups", "/rights", ({groups}) => table(groups, {Member: one => strong(one.who), Groups: one => list(one.groups)})],
-  ["Robot tokens", "/rights/tokens", ({tokens}) => table(tokens, {
-    Name: token => strong(token.name),
+  ["Permissions", RIGHTS, [needsLogins], ({rules}) => entries(rules, {
+    Subject: rule => strong(rule.to), May: rule => list(rule.may), Repositories: rule => podName(rule.repositories),
+  })],
+  ["Users", RIGHTS, [needsLogins, needsAdmin], ({users}) => [
+    entries(users, {User: subject, Groups: user => list(user.groups)}),
+    footnote(prose("Those who log in through `access.htpasswd`, a certificate or an identity provider need no entry here.")),
+  ]],
+  ["Groups", RIGHTS, [needsLogins], ({groups}) => entries(groups, {Member: one => strong(one.who), Groups: one => list(one.groups)})],
+  ["Robot tokens", "/rights/tokens", [needsLogins], ({tokens}) => entries(tokens, {
+    Name: subject,
     May: token => list(token.may),
-    Repositories: token => list(token.on),
+    Repositories: token => list(token.on.map(podName)),
     Creator: token => token.creator,
     Expires: token => (new Date(token.expires) < Date.now() ? badge("Expired", "bad") : time(token.expires)),
     "Last used": token => token.last_used || "never",
   })],
-  ["Blocked digests", "/blocks", ({blocks}) => table(blocks, {
+  ["Disabled subjects", "/rights/disabled", [needsLogins, needsAdminPort], ({names}) => table(names, {Subject: name => strong(name)})],
+  ["Blocked digests", "/blocks", [needsAdminPort], ({blocks}) => table(blocks, {
     Digest: block => digest(block.digest), Reason: block => block.reason, By: block => block.by, Since: block => time(block.at),
   })],
 ];
 
 export async function showAccess({root, session, signal}) {
   const view = html("div", {class: "stack"}, empty("Loading…"));
-  root.append(heading("Access", "Change these with the CLI."), view);
-  const sections = SECTIONS.filter(([, path]) => (path === "/blocks" ? session.admin : session.team_admin));
+  const scope = session.cluster_admin ? "" : "Only the entries of the teams that you administer are shown. ";
+  root.append(heading("Access", `${scope}Change these with the CLI.`), view);
+  const sections = SECTIONS.map(([title, path, needs, show]) =>
+    ({title, path, show, withheld: needs.map(need => need(session)).find(Boolean)}));
+  const paths = [...new Set(sections.filter(one => !one.withheld).map(one => one.path))];
   await poll(signal, 15, async () => {
-    const paths = [...new Set(sections.map(([, path]) => path))];
-    const answers = new Map(await Promise.all(paths.map(async path => [path, await get(path, path === "/rights" ? {groups: true} : {}, signal)])));
-    render(view, sections.map(([title, path, show]) => card(title, show(answers.get(path)))));
+    const answers = new Map(await Promise.all(paths.map(async path => [path, await get(path, {}, signal)])));
+    render(view, sections.map(({title, path, show, withheld}) => card(title, withheld ? empty(withheld) : show(answers.get(path)))));
   });
 }

@@ -1,5 +1,7 @@
 // Requests to the node. Each takes the AbortSignal of its page, which fires when the user navigates away.
 
+import {podNames} from "./format.js";
+
 const TIMEOUT_MS = 30_000;
 
 export function withQuery(path, parameters = {}) {
@@ -7,9 +9,9 @@ export function withQuery(path, parameters = {}) {
   return query ? `${path}?${query.replaceAll("%2F", "/").replaceAll("%3A", ":")}` : path;
 }
 
-/** Changes the query in the address bar without opening the page again. */
-export function rememberQuery(query) {
-  history.replaceState(null, "", withQuery(location.hash.split("?")[0] || "#/", query));
+/** Changes the query in the address bar without opening the page again. Back and reload also restore `state`. */
+export function rememberQuery(query, state = null) {
+  history.replaceState(state, "", withQuery(location.hash.split("?")[0] || "#/", query));
 }
 
 export async function get(path, parameters, signal) {
@@ -17,10 +19,11 @@ export async function get(path, parameters, signal) {
   const response = await fetch(location.origin + withQuery(path, parameters), {
     signal: AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]),
   }).catch(cause => {
+    if (cause.name === "TimeoutError") throw new Error(`${location.host} has not answered in ${TIMEOUT_MS / 1000} seconds.`, {cause});
     throw new Error(`Cannot reach ${location.host}. Every node serves this console.`, {cause});
   });
   if (response.ok) return response.json();
-  throw new Error(`${(await response.text()).trim() || response.statusText} (HTTP ${response.status})`);
+  throw new Error(`${podNames((await response.text()).trim()) || response.statusText} (HTTP ${response.status})`);
 }
 
 /** Shows `message` above the page; an empty one hides the notice. */

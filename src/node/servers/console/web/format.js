@@ -9,9 +9,20 @@ export const percent = (part, whole) => (whole ? `${Math.floor((100 * part) / wh
 export const shortDigest = digest => digest.slice(0, 19);
 export const capitalize = text => text.charAt(0).toUpperCase() + text.slice(1);
 
-/** Replaces each stored name of a mirrored repository, ns--HOST-PORT/NAME, with the one that a pod uses. */
-export const podNames = text =>
-  text?.replace(/(?<![\w.-])ns--([a-z0-9.-]+?)(?:-(\d{2,5}))?\//g, (_, host, port) => (port ? `${host}:${port}/` : `${host}/`));
+let renamings = null;
+
+/** Takes the node's rules for the names of mirrored images, which the CLI follows too. */
+export function setRenamings(rules) {
+  renamings = rules;
+}
+
+const rename = (text, rules) =>
+  text && rules.reduce((shown, [pattern, replacement]) => shown.replace(new RegExp(pattern, "g"), replacement), text);
+
+/** Of a stored repository, image, pattern or backend. */
+export const podName = name => rename(name, renamings.name);
+/** The same for each name in a sentence. */
+export const podNames = sentence => rename(sentence, renamings?.sentence ?? []);
 
 /** In powers of 1024, like the command line. */
 export function bytes(value) {

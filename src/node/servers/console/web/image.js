@@ -2,17 +2,17 @@
 
 import {get} from "./api.js";
 import {html, render} from "./dom.js";
-import {bytes, capitalize, podNames, shortDigest} from "./format.js";
-import {AGENT_ADDRESS, arrayOf, hubCommand, isAttestation, isDigest, kindOf, loadImage, platformName, pullCommand} from "./oci.js";
+import {bytes, capitalize, podName, shortDigest} from "./format.js";
+import {AGENT, arrayOf, hubCommand, isAttestation, isDigest, isImage, kindOf, loadImage, platformName, pullCommand} from "./oci.js";
 import {
-  badge, bar, card, command, copyButton, digest, empty, facts, footnote, heading, link, strong, table, time,
+  badge, bar, card, command, copyButton, digest, empty, facts, footnote, heading, link, prose, strong, table, time, warning,
 } from "./widgets.js";
 
 const CHILDREN_LOADED = 32;
 
 const code = text => (text ? html("code", {}, text) : null);
 const digestLink = (name, reference) => link("image", {name, reference}, digest(reference));
-const warning = text => html("p", {class: "card notice warn"}, text);
+const blockNotice = ({blocked}) => blocked && html("p", {class: "card notice bad"}, blocked);
 const foldedCard = (title, content) => html("details", {class: "card"}, html("summary", {}, title), content);
 const labelsOf = image => ({...image.config.config?.Labels, ...image.manifest.annotations});
 
@@ -33,21 +33,28 @@ function summaryCard(name, image) {
 }
 
 function pullCard(name, reference, image, session) {
-  const from = (address, what) => command(pullCommand(address, name, what, image));
+  const from = (source, what) => command(pullCommand(source, name, what, image));
+  const node = {
+    address: session.registry_port ? `${location.hostname}:${session.registry_port}` : location.host,
+    isPlain: location.protocol === "http:",
+  };
+  const hasNode = !isImage(image) || podName(name) === name; // else only a runtime's mirror knows the name
   return card("Pull", facts({
-    Agent: from(AGENT_ADDRESS, reference),
-    Node: from(session.registry_port ? `${location.hostname}:${session.registry_port}` : location.host, reference),
-    Pinned: !isDigest(reference) && from(AGENT_ADDRESS, image.digest),
+    Agent: from(AGENT, reference),
+    Node: hasNode && from(node, reference),
+    Pinned: !isDigest(reference) && from(AGENT, image.digest),
     "Hugging Face": hubCommand(name, image) && command(hubCommand(name, image)),
-  }));
+  }), hasNode && footnote(node.isPlain
+    ? "To pull from a node, Docker must list it under insecure-registries."
+    : `To pull from a node, the client must trust its CA${session.subject ? " and log in" : ""}.`));
 }
 
 const platformCard = (name, {children}, loaded) => card("Platforms", table(children, {
   Platform: child => link("image", {name, reference: child.digest},
     strong(isAttestation(child) ? "Build attestation" : platformName(child.platform) || "Unspecified")),
-  Digest: child => digest(child.digest),
+  Digest: child => [digest(child.digest), loaded.get(child)?.blocked && [" ", badge("Blocked", "bad")]],
   Size: child => bytes(loaded.get(child)?.size),
-  Layers: child => loaded.get(child)?.layers.length,
+  Layers: child => loaded.get(child)?.layers.length || null,
   Created: child => time(loaded.get(child)?.config.created),
 }));
 
@@ -69,7 +76,7 @@ const attachmentCard = (name, image) => card("Signatures and attachments",
     Digest: one => digestLink(name, one.digest),
     Type: one => code(one.artifact_type),
     Created: one => time(one.annotations["org.opencontainers.image.created"]),
-  }, "None found."),
+  }, image.cached ? "None is cached." : "None found."),
   image.hasSignature && footnote("Kraken does not verify signatures. Check them with cosign or notation."));
 
 const historyCard = (name, history) => card("Tag history", table(history, {
@@ -97,7 +104,7 @@ function configCard(image) {
 export async function showImage({root, query: {name, reference = "latest"}, session, signal}) {
   const view = html("div", {class: "stack"}, empty("Loading…"));
   const title = isDigest(reference) ? `${name}@${shortDigest(reference)}` : `${name}:${reference}`;
-  root.append(heading(podNames(title), null, [link("repositories", {}, "Repositories"), link("tags", {name}, podNames(name))]), view);
+  root.append(heading(podName(title), null, [link("repositories", {}, "Repositories"), link("tags", {name}, podName(name))]), view);
 
   const [{value: image, reason}, past] = await Promise.allSettled([
     loadImage(name, reference, signal),
@@ -109,10 +116,16 @@ export async function showImage({root, query: {name, reference = "latest"}, sess
     throw reason;
   }
 
+  if (!image.media_type) return render(view, blockNotice(image), history()); // its manifest is withheld
+
   const loaded = new Map();
   const draw = () => render(view,
-    image.warnings.map(warning),
-    html("div", {class: "columns narrow-first"}, summaryCard(name, image), pullCard(name, reference, image, session)),
+    blockNotice(image),
+    image.warnings.map(text => warning(prose(text))),
+    image.cached && html("p", {class: "muted"}, "This is what the cluster has cached. Its upstream may have more, or a newer image."),
+    image.blocked
+      ? summaryCard(name, image)
+      : html("div", {class: "columns narrow-first"}, summaryCard(name, image), pullCard(name, reference, image, session)),
     image.manifest.manifests ? platformCard(name, image, loaded) : layerCard(image),
     attachmentCard(name, image),
     past.reason ? warning(`Cannot read the tag history: ${past.reason.message}`) : history(),

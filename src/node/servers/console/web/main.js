@@ -4,7 +4,7 @@ import {showAccess} from "./access.js";
 import {showAgents} from "./agents.js";
 import {get, latestOnly, showError, sleep} from "./api.js";
 import {html, render} from "./dom.js";
-import {capitalize} from "./format.js";
+import {capitalize, setRenamings} from "./format.js";
 import {showImage} from "./image.js";
 import {showJobs} from "./jobs.js";
 import {showOverview} from "./overview.js";
@@ -33,6 +33,7 @@ let session = null;
 
 async function navigate(signal) {
   session ??= await get("/console/session", {}, signal);
+  setRenamings(session.renamings);
   render(document.getElementById("session"),
     strong(session.subject?.replace(/^user:/, "") ?? "Authentication is off"), `${session.node} · ${session.version}`);
 

@@ -1,9 +1,10 @@
 // Loads and interprets manifests. The registry validates descriptors, but a config may contain anything.
 
 import {get} from "./api.js";
-import {podNames, sum} from "./format.js";
+import {podName, sum} from "./format.js";
 
-export const AGENT_ADDRESS = "localhost:16000";
+/** Where a command pulls from. */
+export const AGENT = {address: "localhost:16000", isPlain: true};
 
 const ARTIFACT_KINDS = [
   [/\.helm\./, "Helm chart"],
@@ -60,15 +61,26 @@ export async function loadImage(name, reference, signal, {local = false} = {}) {
 
 export const isDigest = reference => reference.includes(":");
 
-export function pullCommand(address, name, reference, image) {
-  const kind = image ? kindOf(image) : "Image";
-  if (kind === "Model" || kind === "Directory")
-    return `kraken pull ${address}/${name}${isDigest(reference) ? "@" : ":"}${reference} --to ${name.split("/").at(-1)}`;
-  if (kind === "Helm chart" && !isDigest(reference)) return `helm pull oci://${address}/${name} --version ${reference}`;
+export const isImage = image => kindOf(image).startsWith("Image");
+
+export const fullName = (name, reference) => `${name}${isDigest(reference) ? "@" : ":"}${reference}`;
+
+export function pullCommand({address, isPlain}, name, reference, image) {
+  const kind = kindOf(image);
+  const source = `${address}/${fullName(name, reference)}`;
+  const option = isPlain ? " --plain-http" : "";
   // A host's runtime asks its agent for a mirrored image.
-  if (address === AGENT_ADDRESS && kind.startsWith("Image") && podNames(name) !== name)
-    return `crictl pull ${podNames(name)}${isDigest(reference) ? "@" : ":"}${reference}`;
-  return `${kind.startsWith("Image") ? "docker" : "oras"} pull ${address}/${name}${isDigest(reference) ? "@" : ":"}${reference}`;
+  if (isImage(image)) return podName(name) === name ? `docker pull ${source}` : `crictl pull ${fullName(podName(name), reference)}`;
+  if (kind === "Helm chart") {
+    // Helm takes only a version for a tag, and stores its "+" as "_".
+    const chart = /^v?\d+\.\d+\.\d+([-_][\w.-]+)?$/.test(reference) ? ` --version ${reference.replace("_", "+")}` : `@${image.digest}`;
+    return `helm pull${option} oci://${address}/${name}${chart}`;
+  }
+  const hasFiles = kind === "Model" || kind === "Directory";
+  // oras writes only the layers that have a file name. Anything else is saved as an OCI layout.
+  if (!hasFiles && image.layers.length > 0 && image.layers.every(layer => layer.annotations?.["org.opencontainers.image.title"]))
+    return `oras pull${option} ${source}`;
+  return `kraken pull ${isPlain ? "http://" : ""}${address}/${fullName(podName(name), reference)} ${hasFiles ? "--to " : ""}${name.split("/").at(-1)}`;
 }
 
 /** For Hugging Face clients. Null if they cannot name it. */
@@ -78,6 +90,6 @@ export function hubCommand(name, image) {
   const isImported = /^[0-9a-f]{40}$/.test(commit) && name.endsWith(`/${hubId}`.toLowerCase());
   const id = isImported ? hubId : parts.slice(-2).join("/");
   if (kindOf(image) !== "Model" || parts.length < 2) return null;
-  const endpoint = [AGENT_ADDRESS, ...parts.slice(0, -id.split("/").length)].join("/");
+  const endpoint = [AGENT.address, ...parts.slice(0, -id.split("/").length)].join("/");
   return `HF_ENDPOINT=http://${endpoint} hf download ${id} --revision ${isImported ? commit : image.digest.slice(7, 47)}`;
 }

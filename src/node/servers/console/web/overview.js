@@ -3,9 +3,9 @@
 import {get, poll} from "./api.js";
 import {chart} from "./chart.js";
 import {html, render} from "./dom.js";
-import {NONE, bytes, capitalize, count, duration, latency, plural, rate, sum} from "./format.js";
+import {NONE, bytes, capitalize, count, duration, latency, plural, podNames, rate, sum} from "./format.js";
 import {
-  badge, bar, card, command, empty, heading, icon, link, muted, prose, strong, table, tile, time,
+  badge, bar, card, command, empty, footnote, heading, icon, link, muted, prose, strong, table, tile, time,
 } from "./widgets.js";
 
 const STATES = {
@@ -19,7 +19,13 @@ const CHARTS = [
   ["Tag lookup p99", "lookup_p99_seconds", latency],
 ];
 
-function healthCard({health, problems, next}) {
+/** Not every shell takes a comment, so the place goes before the command. */
+function nextStep({next, node}) {
+  const [text, place = node] = next.split("  # on ");
+  return [place && muted(`Run on ${place}:`), command(text)];
+}
+
+function healthCard({health, problems, next, nodes, zone_risks: risks}) {
   const [title, tone] = STATES[health.state];
   const summary = capitalize(health.text.replace(/^.*?: /, "")); // without the state and its start
   return card(null,
@@ -27,9 +33,11 @@ function healthCard({health, problems, next}) {
       html("div", {}, strong(title), html("p", {}, `${summary}. `, muted(prose(capitalize(next.words)), ".")))),
     problems.map(problem => html("div", {class: "problem"},
       html("p", {}, problem.severity === "page" ? badge("Critical", "bad") : badge("Warning", "warn"),
-        strong(problem.subject), muted(` · ${problem.code} · started `, time(problem.since))),
+        strong(podNames(problem.subject)), muted(` · ${problem.code} · started `, time(problem.since))),
       html("p", {}, prose(problem.text)),
-      problem.next && command(problem.next))));
+      problem.next && nextStep(problem))),
+    nodes.some(node => node.open) && footnote("Anyone who reaches the nodes can read, write and administer without a login (access.open)."),
+    [...new Set([...nodes.flatMap(node => node.notes ?? []), ...risks ?? []])].map(note => footnote(prose(capitalize(note)))));
 }
 
 function tiles({nodes, summary, backup}) {
@@ -60,12 +68,7 @@ function charts({interval_seconds: interval, series, errors}) {
   ];
 }
 
-function nodeState(node) {
-  if (!node.up) return badge("Down", "bad");
-  if (node.leaves) return badge("Leaving");
-  if (!node.ready) return badge("Not ready", "warn");
-  return node.takes_no_pushes ? badge("Rejecting pushes", "bad") : badge("Ready", "good");
-}
+const NODE_TONES = {ready: "good", waiting: "warn", "no pushes": "bad", down: "bad"};
 
 const diskBar = disk =>
   disk?.total_bytes && bar(disk.total_bytes - disk.free_bytes, disk.total_bytes, `${bytes(disk.free_bytes)} free`);
@@ -73,7 +76,7 @@ const diskBar = disk =>
 const NODE_COLUMNS = {
   Node: node => strong(node.label),
   Address: node => node.host,
-  State: nodeState,
+  State: node => html("span", {class: "nowrap"}, badge(capitalize(node.state), NODE_TONES[node.state])),
   "Shards led": node => node.groups?.led,
   Lag: node => count(node.groups?.lag_entries),
   "Blob disk": node => diskBar(node.disk?.blobs),
@@ -86,17 +89,18 @@ const NODE_COLUMNS = {
 const EVENT_COLUMNS = {
   Time: event => time(event.time),
   Node: event => html("span", {class: "nowrap"}, event.node),
-  Event: event => [badge(event.code), strong(event.subject), " ", prose(event.text)],
+  Event: event => [badge(event.code), strong(podNames(event.subject)), " ", prose(event.text)],
 };
 
 export async function showOverview({root, signal}) {
   const view = html("div", {class: "stack"}, empty("Loading…"));
   root.append(heading("Overview"), view);
   await poll(signal, 5, async () => {
-    const [status, rates, {events}] = await Promise.all([
+    const [status, rates, {events, unanswered}] = await Promise.all([
       get("/status", {brief: true}, signal), get("/console/rates", {}, signal), get("/events", {limit: 8}, signal)]);
     render(view, healthCard(status), tiles(status), lastHour(status), charts(rates),
       card("Nodes", table(status.nodes, NODE_COLUMNS)),
-      card("Recent events", table(events.reverse(), EVENT_COLUMNS, "No events since the nodes started.")));
+      card("Recent events", table(events.reverse(), EVENT_COLUMNS, "No events since the nodes started."),
+        unanswered?.map(error => footnote(`No events from ${error}`))));
   });
 }

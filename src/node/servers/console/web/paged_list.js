@@ -9,11 +9,10 @@ const PARALLEL_REQUESTS = 4;
 
 /** A node limits the names that one request searches, so a page can take several. */
 async function loadPage(path, sort, field, search, after, signal) {
-  const q = field === "repositories" ? search?.replace(":", "-") : search; // A stored name has "-" before a port.
   const items = [];
   let next = after;
   do {
-    const page = await get(path, {q, sort, after: next, limit: PAGE_SIZE - items.length}, signal);
+    const page = await get(path, {q: search, sort, after: next, limit: PAGE_SIZE - items.length}, signal);
     items.push(...page[field]);
     next = page.next;
   } while (next && items.length < PAGE_SIZE);
@@ -24,14 +23,15 @@ async function loadPage(path, sort, field, search, after, signal) {
  * `field` names the response's array. Once a page is shown, each item gets the result of `detailsOf(item, signal)` as
  * `details`, or its failure as `error`.
  */
-export function pagedList({path, sort, field, columns, detailsOf, whenEmpty, query, signal}) {
+export function pagedList({path, sort, field, label, columns, detailsOf, whenEmpty, query, signal}) {
   let {search} = query;
-  let cursors = query.after ? ["", query.after] : [""]; // of this page and the earlier ones
+  // Of this page and the earlier ones. A link from elsewhere has only its own, so null stands for those in between.
+  let cursors = history.state?.cursors ?? (query.after ? [null, query.after] : [""]);
   let next = null;
   const nextSignal = latestOnly(signal);
   const list = html("div", {}, empty("Loading…"));
   const summary = muted();
-  const back = html("button", {onclick: () => open(cursors.slice(0, -1))}, "Previous");
+  const back = html("button", {onclick: () => open(cursors.at(-2) === null ? [""] : cursors.slice(0, -1))});
   const forward = html("button", {disabled: true, onclick: () => next && open([...cursors, next])}, "Next");
 
   async function load(current) {
@@ -58,7 +58,8 @@ export function pagedList({path, sort, field, columns, detailsOf, whenEmpty, que
   function open(newCursors) {
     [cursors, next] = [newCursors, null];
     back.disabled = cursors.length === 1;
-    rememberQuery({...query, search, after: cursors.at(-1)});
+    back.textContent = cursors.at(-2) === null ? "First page" : "Previous";
+    rememberQuery({...query, search, after: cursors.at(-1)}, {cursors});
     const current = nextSignal();
     attempt(current, () => load(current));
   }
@@ -69,6 +70,6 @@ export function pagedList({path, sort, field, columns, detailsOf, whenEmpty, que
   }
 
   open(cursors);
-  return card(null, searchBox(`Search ${field}`, search, find), list,
+  return card(null, searchBox(label, search, find), list,
     html("div", {class: "toolbar pager"}, summary, back, forward));
 }

@@ -2,8 +2,8 @@
 
 import {get, withQuery} from "./api.js";
 import {html, render} from "./dom.js";
-import {bytes, count, podNames} from "./format.js";
-import {AGENT_ADDRESS, kindOf, loadImage, pullCommand} from "./oci.js";
+import {bytes, count, podName, shortDigest} from "./format.js";
+import {AGENT, fullName, isDigest, kindOf, loadImage, pullCommand} from "./oci.js";
 import {pagedList} from "./paged_list.js";
 import {badge, copyButton, digest, heading, icon, link, muted, strong, time} from "./widgets.js";
 
@@ -31,19 +31,30 @@ export async function showRepositories({root, query, signal}) {
     return {total, size, newest: tags};
   }
   const columns = {
-    Repository: ({name}) => link("tags", {name}, html("span", {class: "named"}, icon("repositories"), strong(podNames(name)))),
+    Repository: ({name, reference}) => link(reference ? "image" : "tags", {name, reference}, html("span", {class: "named"},
+      icon("repositories"), strong(podName(reference ? fullName(name, isDigest(reference) ? shortDigest(reference) : reference) : name)))),
     Tags: detail(({total}) => count(total)),
     Size: detail(({size}) => html("span", {class: "nowrap"}, size)),
-    Newest: detail(({newest}, {name}) => newest[0] && newest.map(({tag}) => link("image", {name, reference: tag}, badge(tag)))),
+    Newest: detail(({newest}, {name}) => newest[0] && newest.map(({tag, blocked}) =>
+      link("image", {name, reference: tag}, blocked ? badge(`${tag} (blocked)`, "bad") : badge(tag)))),
     Updated: detail(({newest}) => newest[0] && changeOf(newest[0])),
   };
   root.append(heading("Repositories", "Images and artifacts that you may pull."), pagedList({
-    path: "/catalog/repositories", field: "repositories", columns, detailsOf, query, signal,
+    path: "/catalog/repositories", field: "repositories", label: "Search by name, NAME:TAG or whole digest", columns, detailsOf, query, signal,
     whenEmpty: "No repositories. Push an image, or ask an administrator for the pull permission.",
   }));
 }
 
+const blockMark = reason => reason && html("div", {}, badge("Blocked", "bad"), html("small", {}, reason.replace(/sha256:[0-9a-f]{64}/, shortDigest)));
+
+function signature(image) {
+  if (image.hasSignature) return badge("Attached", "good");
+  if (!image.media_type) return null;
+  return muted(image.warnings.length ? "?" : image.cached ? "Not cached" : "None");
+}
+
 function platformBadges(image) {
+  if (!image.media_type) return null;
   const more = image.platforms.length - BADGES_MAX;
   if (image.platforms.length === 0) return badge(kindOf(image));
   return [image.platforms.slice(0, BADGES_MAX).map(name => badge(name)), more > 0 && muted(`+${more}`)];
@@ -60,21 +71,24 @@ export async function showTags({root, query, signal}) {
   }
   const columns = {
     ...(untagged ? {} : {Tag: ({tag}) => link("image", {name, reference: tag}, strong(tagLabel(tag)))}),
-    Digest: item => (untagged ? link("image", {name, reference: item.digest}, digest(item.digest)) : digest(item.digest)),
+    Digest: item => [
+      untagged ? link("image", {name, reference: item.digest}, digest(item.digest)) : digest(item.digest),
+      blockMark(item.blocked ?? item.details?.blocked),
+    ],
     Platforms: detail(platformBadges),
     Size: detail(({size, sizeOf}) => html("span", {class: "nowrap", title: sizeOf && `for ${sizeOf}`}, bytes(size))),
-    Signature: detail(image => (image.hasSignature ? badge("Attached", "good") : muted(image.warnings.length ? "?" : "None"))),
+    Signature: detail(signature),
     Updated: changeOf,
-    Pull: item => copyButton(pullCommand(AGENT_ADDRESS, name, item.tag ?? item.digest, item.details)),
+    Pull: detail((image, item) => (image.blocked ? null : copyButton(pullCommand(AGENT, name, item.tag ?? item.digest, image)))),
   };
   const source = untagged
     ? {path: catalogPath("untagged", name), field: "images", whenEmpty: "This repository has no untagged images."}
     : {path: catalogPath("tags", name), field: "tags", sort: view === "newest" && "time", whenEmpty: "This repository has no tags."};
   const size = html("span", {}, "…");
   root.append(
-    heading(podNames(name), ["Size: ", size], [link("repositories", {}, "Repositories")]),
+    heading(podName(name), ["Size: ", size], [link("repositories", {}, "Repositories")]),
     html("nav", {class: "toolbar views", "aria-label": "View"}, Object.entries(VIEWS).map(([key, title]) =>
       html("a", {href: withQuery("#/tags", {name, view: key}), "aria-current": key === view && "page"}, title))),
-    pagedList({...source, columns, detailsOf, query, signal}));
+    pagedList({...source, label: untagged ? "Search by digest" : "Search by tag or digest", columns, detailsOf, query, signal}));
   render(size, await sizeText(name, signal));
 }

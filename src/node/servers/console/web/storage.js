@@ -2,12 +2,12 @@
 
 import {get, poll} from "./api.js";
 import {html, render} from "./dom.js";
-import {NONE, bytes, capitalize, count, duration} from "./format.js";
-import {badge, card, empty, facts, heading, prose, strong, table, time} from "./widgets.js";
+import {NONE, bytes, capitalize, count, duration, podName} from "./format.js";
+import {badge, card, empty, facts, footnote, heading, prose, strong, table, time} from "./widgets.js";
 
 const CERTIFICATES = {Server: "server", External: "external", "Cluster CA": "ca", "Agent CA": "agents_ca"};
 
-const failure = why => [badge("Failing", "bad"), prose(why ?? "")];
+const failure = why => [badge("Failing", "bad"), prose(why)];
 const backlog = (waiting, seconds) => (waiting ? `${count(waiting)}, oldest ${duration(seconds)}` : "0");
 
 function backupCard({location, schedule, next_at: next, running, last_error: error, restore, recent}) {
@@ -27,19 +27,17 @@ function backupCard({location, schedule, next_at: next, running, last_error: err
       Size: set => bytes(set.total_bytes),
       Copied: set => bytes(set.new_bytes),
       Verified: set => (set.verified_at ? time(set.verified_at) : "Never"),
-    }, "No backups yet. Run `kraken backup create`."));
-}
-
-function backendState({up, why}) {
-  if (up === null) return badge("Read-only, not checked");
-  return up ? badge("Up", "good") : failure(why);
+    }, location
+      ? "No backups yet. Run `kraken backup create`."
+      : "No backups yet. Set `backup.to`, or run `kraken backup create --to DIRECTORY` with a directory on the node."));
 }
 
 const backendCard = backends => card("Backends", table(backends, {
-  Backend: backend => strong(backend.name),
-  State: backendState,
+  Backend: backend => strong(podName(backend.name)),
+  State: ({state, why}) => [badge(capitalize(state), why && "bad"), prose(why ?? "")],
   Waiting: backend => (backend.written ? backlog(backend.waiting, backend.oldest_seconds) : NONE),
-}, "No backend is configured."));
+}, "No backend is configured."),
+backends.some(backend => !backend.written) && footnote("An upstream registry is checked when a node starts, and after a failed request."));
 
 const remoteCard = remotes => card("Replication", table(remotes, {
   Remote: remote => strong(remote.name),
@@ -47,8 +45,8 @@ const remoteCard = remotes => card("Replication", table(remotes, {
   Waiting: remote => backlog(remote.waiting, remote.lag_s),
 }, "No remote is configured."));
 
-function ringCard({nodes, asked, repair, rollout}) {
-  const {ring, hashring} = nodes.find(node => node.label === asked) ?? {};
+function ringCard({nodes, asked, ring, repair, rollout}) {
+  const {hashring} = nodes.find(node => node.label === asked) ?? {};
   return card("Ring", facts({
     State: ring && [ring.settled ? badge("Settled", "good") : badge("Rebalancing", "warn"), `epoch ${ring.epoch}`],
     Weights: nodes.map(node => `${node.label}: ${node.weight}`).join(", "),

@@ -2,7 +2,7 @@
 
 import {attempt, get, latestOnly, poll, sleep} from "./api.js";
 import {html, render} from "./dom.js";
-import {bytes, count, percent, plural, podNames, rate, sum} from "./format.js";
+import {bytes, count, percent, plural, podName, rate, sum} from "./format.js";
 import {pieceMap, swarmGraph} from "./swarm_graph.js";
 import {bar, card, digest, footnote, heading, muted, table} from "./widgets.js";
 
@@ -40,7 +40,7 @@ function swarmTable(swarms, selected) {
   return table(swarms, {
     Blob: ({blob}) => html("button", {"data-blob": blob.digest, "aria-pressed": String(blob === selected.blob)},
       digest(blob.digest)),
-    Repository: ({blob}) => podNames(blob.repository),
+    Repository: ({blob}) => podName(blob.repository),
     Size: ({blob}) => bytes(blob.bytes),
     Complete: ({blob, members}) => bar(sum(members, one => one.bytes_here), blob.bytes * members.length,
       `${sum(members, one => one.complete)} of ${members.length}`),

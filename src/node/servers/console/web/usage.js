@@ -2,15 +2,15 @@
 
 import {get, poll} from "./api.js";
 import {html, render} from "./dom.js";
-import {bytes, count, percent, podNames} from "./format.js";
-import {badge, bar, card, empty, footnote, heading, link, muted, prose, table} from "./widgets.js";
+import {bytes, count, podName} from "./format.js";
+import {badge, bar, card, empty, footnote, heading, link, muted, prose, table, warning} from "./widgets.js";
 
-const withBytes = (number, size) => (number || size ? [count(number), muted(` (${bytes(size)})`)] : null);
+const nowrap = (...content) => html("span", {class: "nowrap"}, content);
+const withBytes = (number, size) => (number || size ? nowrap(count(number), muted(` (${bytes(size)})`)) : null);
 
-function quota({stored_bytes: stored, quota_bytes: limit}) {
+function quota({quota_used_bytes: used, quota_bytes: limit, refusal}) {
   if (limit === undefined) return null;
-  if (stored >= limit) return badge(`${bytes(limit)} reached`, "bad");
-  return bar(stored, limit, `${percent(stored, limit)} of ${bytes(limit)}`);
+  return [bar(used, limit, `${bytes(used)} of ${bytes(limit)}`), refusal && html("div", {}, badge("Full", "bad"))];
 }
 
 const TRAFFIC = {
@@ -19,23 +19,28 @@ const TRAFFIC = {
 };
 
 const STORAGE = {
-  Stored: row => bytes(row.stored_bytes),
-  Untagged: row => row.untagged_bytes === undefined ? "–" : bytes(row.untagged_bytes),
-  Unreferenced: row => bytes(row.unreferenced_bytes),
-  Cached: row => row.cached_bytes === undefined ? "–" : bytes(row.cached_bytes),
+  Stored: row => nowrap(bytes(row.stored_bytes)),
+  Cached: row => [row.cached_bytes_at_least && "at least ", nowrap(bytes(row.cached_bytes_at_least ?? row.cached_bytes))],
+  Untagged: row => nowrap(bytes(row.untagged_bytes)),
+  Unreferenced: row => nowrap(bytes(row.unreferenced_bytes)),
   ...TRAFFIC,
-  "Upstream requests": row => count(row.upstream_requests),
+  Upstream: row => count(row.upstream_requests),
 };
 
-export async function showUsage({root, query, signal}) {
+export async function showUsage({root, query, session, signal}) {
   const view = html("div", {class: "stack"}, empty("Loading…"));
-  root.append(heading(query.team ?? "Usage", "Pushes and upstream requests are those of the last hour."), view);
+  const scope = session.cluster_admin ? "" : " Only repositories that you may pull are counted, but a quota shows its whole use.";
+  root.append(heading(podName(query.team) ?? "Usage", `Pushes and requests to upstreams are those of the last hour.${scope}`), view);
+  const nobody = session.subject
+    ? "Nobody has pushed to these repositories in the last hour."
+    : "Authentication is off, so pushes have no subject.";
   await poll(signal, 15, async () => {
     const {teams, repositories, subjects, incomplete} = await get("/usage", {repositories: query.team}, signal);
     render(view,
-      card("Teams", table(teams, {Team: row => link("usage", {team: row.name}, podNames(`${row.name}/`).slice(0, -1)), Quota: quota, ...STORAGE}, "Nothing is stored yet.")),
-      query.team && card("Repositories", table(repositories, {Repository: row => podNames(row.name), ...STORAGE}, "None.")),
-      card("Subjects", table(subjects, {Subject: row => row.name, ...TRAFFIC}, "Nobody has pushed in the last hour.")),
+      teams.map(team => team.refusal && warning(prose(`Pushes are refused: ${team.refusal}`))),
+      card("Teams", table(teams, {Team: row => link("usage", {team: row.name}, podName(row.name)), Quota: quota, ...STORAGE}, "Nothing is stored yet.")),
+      query.team && card("Repositories", table(repositories, {Repository: row => link("tags", {name: row.name}, podName(row.name)), ...STORAGE})),
+      card("Subjects", table(subjects, {Subject: row => row.name, ...TRAFFIC}, nobody)),
       incomplete.map(text => footnote(prose(`Incomplete: ${text}`))));
   });
 }

@@ -29,13 +29,14 @@ export const muted = (...content) => html("span", {class: "muted"}, content);
 export const strong = (...content) => html("strong", {}, content);
 export const empty = (...content) => html("p", {class: "empty"}, content);
 export const footnote = (...content) => html("p", {class: "footnote"}, content);
+export const warning = (...content) => html("p", {class: "card notice warn"}, content);
 export const digest = value => html("code", {class: "digest", title: value}, shortDigest(value));
 
 /** `tone` is "good", "warn", "bad" or absent. */
 export const badge = (text, tone) => html("span", {class: `badge ${tone ?? ""}`}, tone && icon(tone), text);
 
 /** Text in which `backticks` mark commands, as in the node's messages. */
-export const prose = text => text.split("`").map((part, i) => (i % 2 ? html("code", {}, part) : podNames(part)));
+export const prose = text => podNames(text).split("`").map((part, i) => (i % 2 ? html("code", {}, part) : part));
 
 export function heading(title, subtitle, trail = []) {
   document.title = `${title} · Kraken`;
@@ -89,5 +90,5 @@ export function searchBox(label, value, onChange) {
     timer = setTimeout(() => target.isConnected && onChange(target.value.trim()), TYPING_DELAY_MS);
   };
   return html("label", {class: "search"}, icon("search"),
-    html("input", {type: "search", value, placeholder: label, "aria-label": label, maxlength: 128, oninput}));
+    html("input", {type: "search", value, placeholder: label, "aria-label": label, maxlength: 512, oninput}));
 }

@@ -79,6 +79,19 @@ TEST(Problems, ANodeThatDoesNotAnswerIsDown) {
                                          std::optional(status.at), "ticket"));
 }
 
+TEST(Problems, WithoutAQuorumStoppedNodesAreStartedBeforeAnyRecovery) {
+  ClusterStatus status = whole();
+  status.nodes = {node("a"), {.label = "b"}, {.label = "c"}};
+  status.nodes[0].ring.epoch = 1;
+  status.shards = {{.voters = {"a", "b", "c"}}};
+  status.summary.without_leader = {0};
+  EXPECT_EQ(problems_of(status).at(0).next, "kraken heal  # on b, c");
+  status.nodes[1] = node("b");  // on an empty disk
+  EXPECT_EQ(problems_of(status).at(0).next, "kraken heal  # on c");
+  status.nodes[2] = node("c");
+  EXPECT_THAT(problems_of(status).at(0).next, testing::StartsWith("kraken repair --offline recover --dry-run"));
+}
+
 TEST(Problems, ACauseThatSeveralNodesSeeIsListedOnceWithItsEarliestStart) {
   ClusterStatus status = whole();
   status.nodes[0].problems = ranked({{"backend", "a", "s3", "403", "", WallTime(std::chrono::hours(2))}});
