@@ -25,7 +25,7 @@ struct SearchArguments {
   std::string name, search;
 
   void declare(Options& options) {
-    options.add("--search", search, arg::kText, "List only names that contain this text, ignoring case");
+    options.add("--search", search, arg::kText, "List only names that contain this text, ignoring case, or find an image by its digest");
   }
 };
 
@@ -94,17 +94,20 @@ Value list_document(const AdminSession& session, std::string_view schema, const 
   return session.document(schema, result, std::move(text));
 }
 
-std::string tag_age(const api::Tag& tag) {
+std::string age_of(const api::Text& when) {
   std::tm time{};
-  if (::strptime(tag.time.value_or("").c_str(), "%FT%T", &time) == nullptr) return "-";
+  if (::strptime(when.value_or("").c_str(), "%FT%T", &time) == nullptr) return "-";
   const std::time_t seconds = std::max<std::time_t>(std::time(nullptr) - ::timegm(&time), 0);
   return seconds < 60 ? fmt::format("{}s", seconds) : human_duration(static_cast<double>(seconds));
 }
 
 std::string tag_table(const std::vector<api::Tag>& tags) {
-  Rows rows{{"TAG", "DIGEST", "REV", "AGE", "BY"}};
-  for (const api::Tag& tag : tags)
-    rows.push_back({tag.tag, tag.digest, std::to_string(tag.revision), tag_age(tag), tag.by.value_or("-")});
+  Rows rows{{"TAG", "DIGEST", "REV", "AGE", "BY", "LAST PULLED"}};
+  for (const api::Tag& tag : tags) {
+    rows.push_back({tag.tag, tag.digest, std::to_string(tag.revision), age_of(tag.time), tag.by.value_or("-"),
+                    tag.last_pulled ? age_of(tag.last_pulled) + " ago" : "-"});
+    if (!tag.blocked.empty()) rows.back().push_back("(" + tag.blocked + ")");
+  }
   return format_table(rows);
 }
 
@@ -112,7 +115,11 @@ Outcome list_repositories(const SearchArguments& arguments, const AdminSession& 
   KR_TRY(const auto list,
          all_pages(session, api::kCatalog.repositories, arguments, &api::RepositoryList::repositories));
   Rows rows;
-  for (const auto& repository : list.repositories) rows.push_back({pod_name(repository.name)});
+  for (const auto& repository : list.repositories) {
+    const std::string& reference = repository.reference;
+    const char* const separator = reference.empty() ? "" : reference.contains(':') ? "@" : ":";
+    rows.push_back({pod_name(repository.name) + separator + reference});
+  }
   return list_document(session, "repo_ls", list, format_table(rows));
 }
 
@@ -174,11 +181,12 @@ Outcome show_history(const TagArguments& arguments, const AdminSession& session)
 Commands catalog_commands() {
   return {command_group("repo", "List and delete repositories, and restore deleted images"),
           command<list_repositories, SearchArguments>("repo ls", "List the repositories that you may pull",
-                                                      "Example:\n  kraken repo ls --search team/"),
+                                                      "Examples:\n  kraken repo ls --search team/\n"
+                                                      "  kraken repo ls --search app:v1"),
           command_group("tag", "List, move and delete tags, and show their history"),
           command<list_tags, ListTagsArguments>("tag ls", "List the tags of a repository",
                                                 "Example:\n  kraken tag ls team/app --search rc"),
-          command<get_tag, TagArguments>("tag get", "Show a tag's digest and revision",
+          command<get_tag, TagArguments>("tag get", "Show a tag's digest, revision and last pull",
                                          "Example:\n  kraken tag get team/app:stable"),
           command<set_tag, SetTagArguments>("tag set", "Point a tag at an image of the same repository",
                                             "Example:\n  kraken tag set team/app:stable v2 --if-rev 41"),

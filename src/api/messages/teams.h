@@ -49,12 +49,25 @@ struct Blocks {
   void fields(this auto& s, auto each) { KR_REQUIRED(blocks, agents, unconfirmed, unanswered) KR_ADDED(missing) }
 };
 
+/// A host's last pull of an image from one repository.
+struct HostPull {
+  std::string host{}, address{};  // the name is empty unless an agent has reported the pull
+  std::string repository{}, tag{}, digest{};
+  WallTime time{};
+  std::string state{};  // "cached", "not cached", "no answer", "not running" or "no agent"
+  void fields(this auto& s, auto each) { KR_REQUIRED(host, address, repository, tag, digest, time, state) }
+};
+
 struct Whereabouts {
   std::string digest{}, blocked{};
-  Names repositories{}, tags{}, deleted_tags{}, nodes{}, agents{}, unanswered{};
+  Names repositories{}, tags{}, deleted_tags{}, nodes{}, agents{};
+  Names unanswered{};  // agents and nodes, as "NAME: REASON"
   bool more_tags = false;
+  std::optional<std::vector<HostPull>> pulls{};  // newest first; none from a node that does not record them
+  Names incomplete{};                            // why `pulls` may lack some of the last 30 days
   void fields(this auto& s, auto each) {
-    KR_REQUIRED(digest, repositories, tags, more_tags, deleted_tags, nodes, agents, unanswered) KR_SPARSE(blocked)
+    KR_REQUIRED(digest, repositories, tags, more_tags, deleted_tags, nodes, agents, unanswered)
+    KR_SPARSE(blocked) KR_ADDED(pulls, incomplete)
   }
 };
 
@@ -67,12 +80,17 @@ struct Usage {
   std::uint64_t pushes = 0, pushed_bytes = 0, upstream_requests = 0;  // in the last hour
   std::optional<std::uint64_t> unreferenced_limit_bytes{};
   std::uint64_t cached_manifests = 0;  // those of `manifests` that came from an upstream or a bucket
-  // Under a quota or for a pattern, unless counting takes too long:
+  // Unless counting takes too long; the former only under a quota or for a pattern:
   std::optional<std::uint64_t> untagged_bytes{}, cached_bytes{};
+  std::uint64_t cached_bytes_at_least = 0;  // what has been counted so far, in place of `cached_bytes`
+  // Of all repositories under the quota, also those that the report leaves out:
+  std::optional<std::uint64_t> quota_used_bytes{};
+  std::string refusal{};  // what their pushes are told
   void fields(this auto& s, auto each) {
     KR_REQUIRED(name, stored_bytes, manifests, unreferenced_bytes, uploads, upload_bytes, pushes, pushed_bytes,
                 upstream_requests)
     KR_SPARSE(subject, quota_bytes, unreferenced_limit_bytes, cached_manifests, untagged_bytes, cached_bytes)
+    KR_SPARSE(cached_bytes_at_least, quota_used_bytes, refusal)
   }
   void add(const Usage& other);
 };

@@ -63,8 +63,9 @@ net::Task<http::Answer> fetch_from_agent(http::Client& client, api::AgentAddress
   co_return http::Answer{response.status, std::move(response.headers), std::move(body)};
 }
 
-net::Task<Fleet> Agents::list() const {
-  KR_CO_TRY(auto nodes, co_await deps_.nodes.call_all(api::kStatus.node_agents(), ready(deps_.own()), {.with_leaving = true}));
+net::Task<Fleet> Agents::list(Broadcast broadcast) const {
+  broadcast.with_leaving = true;
+  KR_CO_TRY(auto nodes, co_await deps_.nodes.call_all(api::kStatus.node_agents(), ready(deps_.own()), std::move(broadcast)));
   // A node that has left the ring may have been stopped for good.
   for (const Member& member : deps_.nodes.members())
     if (member.leaves) nodes.errors.erase(member.label);

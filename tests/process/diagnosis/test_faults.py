@@ -301,7 +301,7 @@ def test_a_list_in_containerds_config_path(site: Site, tmp_path: Path) -> None:
 
     (tmp_path / "etc/containerd/config.toml").write_text(settings.format(""))
     agent.pull_blob("team-a/app", site.nodes[0].push_blob("team-a/app", b"through the agent"))
-    assert [one["kind"] for one in output(site, *doctor) if one["what"] == "containerd" and "faster-starts" not in one["text"]] == ["good"]
+    assert [one["kind"] for one in output(site, *doctor) if one["what"] == "containerd" and "preheat.md" not in one["text"]] == ["good"]
 
 
 def test_a_slow_agent(site: Site) -> None:
@@ -312,8 +312,9 @@ def test_a_slow_agent(site: Site) -> None:
     site.wait_ready([slow])
     layer = random_bytes(10 << 20, 10)
     site.nodes[0].push_image("team-a/large", "v1", [layer])
-    assert "None of these agents" in site.run("explain", "pull", "team-a/large:v1").stdout
+    assert "No running agent" in site.run("explain", "pull", "team-a/large:v1").stdout
     for agent in (fast, slow, slow):
+        assert agent.pull_manifest("team-a/large", "v1").status == 200
         assert agent.pull_blob("team-a/large", digest_of(layer)) == layer
     said = site.run("explain", "pull", "team-a/large:v1").stdout
     print(said)
@@ -379,5 +380,6 @@ def test_a_removed_node_is_no_problem_but_two_lost_disks_are(cluster: Production
         assert status.returncode == 4 and "repair replace" not in status.stdout
     for node in staying:
         node.kill()
-    preview = cluster.run(*problem["next"].replace("/etc/kraken/node.yaml", staying[0].config).replace("'", "").split()[1:])
+    assert problem["next"] == "kraken heal  # on origin2"
+    preview = cluster.run(*problem["text"].split("`")[1].replace("/etc/kraken/node.yaml", staying[0].config).replace("'", "").split()[1:])
     assert preview.returncode == 0 and "Nothing was written" in preview.stdout, preview
