@@ -10,10 +10,10 @@ namespace kraken::http {
 
 struct RequestEnd {
   bool was_authorized = false;
-  bool client_failed = false;  // it hung up, stalled or sent a malformed body
-  bool was_aborted = false;    // after the response had started
+  bool client_failed = false;    // it hung up, stalled or sent a malformed body
+  bool was_aborted = false;      // after the response had started
   std::uint64_t body_bytes = 0;  // of the response, as far as it was written
-  std::string error{};         // the body of an error response, or why the response was aborted
+  std::string error{};           // the body of an error response, or why the response was aborted
 };
 
 class ClientOutcomes {

@@ -24,13 +24,12 @@ PullTotals pull_totals() {
   const auto sum = [](const char* name, const metrics::Labels& labels = {}) {
     return static_cast<std::uint64_t>(metrics::sum_of(name, labels));
   };
-  return {
-      .served = sum("kraken_client_requests_total", {{"operation", "pull"}, {"result", "ok"}}),
-      .failed = sum("kraken_client_requests_total", {{"operation", "pull"}, {"result", "failed"}}),
-      .passed_on = sum("kraken_mirror_passed_on_total"),
-      .peer_bytes = sum("kr_p2p_received_bytes_total", {{"from", "peer"}}),
-      .node_bytes = sum("kr_p2p_received_bytes_total", {{"from", "origin"}}) + sum("kraken_agent_node_bytes_total"),
-      .served_bytes = sum("kraken_client_pulled_bytes_total")};
+  return {.served = sum("kraken_client_requests_total", {{"operation", "pull"}, {"result", "ok"}}),
+          .failed = sum("kraken_client_requests_total", {{"operation", "pull"}, {"result", "failed"}}),
+          .passed_on = sum("kraken_mirror_passed_on_total"),
+          .peer_bytes = sum("kr_p2p_received_bytes_total", {{"from", "peer"}}),
+          .node_bytes = sum("kr_p2p_received_bytes_total", {{"from", "origin"}}) + sum("kraken_agent_node_bytes_total"),
+          .served_bytes = sum("kraken_client_pulled_bytes_total")};
 }
 
 void HealthWatch::dialled(const std::string& address, std::uint16_t port, const Result<>& result) {

@@ -18,10 +18,6 @@ struct PullTotals {
   std::uint64_t peer_bytes = 0, node_bytes = 0, served_bytes = 0;
   // Nodes count the bytes from backends, and those for clients that use no agent.
   std::uint64_t upstream_bytes = 0, direct_bytes = 0;
-  void fields(this auto& s, auto each) {
-    KR_REQUIRED(served, failed, passed_on, peer_bytes, node_bytes, upstream_bytes)
-    KR_SPARSE(served_bytes, direct_bytes)
-  }
 
   /// Applies `operation` to each pair of members.
   PullTotals with(const PullTotals& other, auto operation) const {
@@ -37,6 +33,9 @@ struct PullTotals {
   PullTotals operator+(const PullTotals& other) const { return with(other, std::plus()); }
   PullTotals operator-(const PullTotals& other) const { return with(other, std::minus()); }
   friend bool operator==(const PullTotals&, const PullTotals&) = default;
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(served, failed, passed_on, peer_bytes, node_bytes, upstream_bytes) KR_SPARSE(served_bytes, direct_bytes)
+  }
 };
 
 class LastHour {

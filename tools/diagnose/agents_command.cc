@@ -61,7 +61,8 @@ std::string states_text(const admin::AgentCounts& states) {
   std::vector<std::string> parts;
   for (const std::string_view state : admin::agent_state::kAll)
     if (const auto found = states.find(std::string(state)); found != states.end() && found->second > 0)
-      parts.push_back(fmt::format("{} {}", found->second, state == admin::agent_state::kProblem ? "with a problem" : state));
+      parts.push_back(
+          fmt::format("{} {}", found->second, state == admin::agent_state::kProblem ? "with a problem" : state));
   return parts.empty() ? "none" : fmt::format("{}", fmt::join(parts, ", "));
 }
 

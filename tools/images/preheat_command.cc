@@ -90,7 +90,8 @@ Outcome jobs_outcome(const AdminSession& session, std::string_view schema, const
     if (job.failed > job.failures.size()) note(fmt::format("{} more agents failed", job.failed - job.failures.size()));
     for (const std::string& agent : job.missing) note(agent + ": not reached, because it is missing");
     if (job.state == "CANCELLED" || (job.state == "FAIL" && job.done == 0)) code = kExitFailed;
-    if ((job.state == "FAIL" || (job.state == "SUCCESS" && !job.missing.empty())) && code == kExitOk) code = kExitPartial;
+    if ((job.state == "FAIL" || (job.state == "SUCCESS" && !job.missing.empty())) && code == kExitOk)
+      code = kExitPartial;
   }
   return {session.document(schema, api::PreheatJobs{jobs}, text), code};
 }

@@ -12,8 +12,8 @@ struct Heartbeat {
   std::uint16_t port = 0;  // of its API
   std::string problem{};   // what it waits for
   std::optional<AgentHealth> health{};
-  bool leaves = false;   // it stops, or now reports to another node
-  std::string except{};  // the label of that node
+  bool leaves = false;                 // it stops, or now reports to another node
+  std::string except{};                // the label of that node
   std::optional<PullTotals> pulled{};  // since the last report that a node replied to
   void fields(this auto& s, auto each) {
     KR_ADDED(name, address) KR_SPARSE(port, problem, health, leaves, except, pulled)

@@ -376,7 +376,8 @@ struct ClusterStatus {
   std::optional<RingStatus> ring{};  // newest_ring()
   void fields(this auto& s, auto each) {
     KR_REQUIRED(words, asked, nodes, summary, repair, links, remotes, tasks, backends, problems, at, traffic, health)
-    KR_ADDED(last_hour) KR_SPARSE(next, zone_risks, backup, rollout, agent_states, savings, ring) if (s.is_brief) return;
+    KR_ADDED(last_hour)
+    KR_SPARSE(next, zone_risks, backup, rollout, agent_states, savings, ring) if (s.is_brief) return;
     KR_REQUIRED(shards, agents)
   }
   /// Its epoch is 0 if no node has a ring.

@@ -65,12 +65,13 @@ net::Task<http::Answer> fetch_from_agent(http::Client& client, api::AgentAddress
 
 net::Task<Fleet> Agents::list(Broadcast broadcast) const {
   broadcast.with_leaving = true;
-  KR_CO_TRY(auto nodes, co_await deps_.nodes.call_all(api::kStatus.node_agents(), ready(deps_.own()), std::move(broadcast)));
+  KR_CO_TRY(auto nodes,
+            co_await deps_.nodes.call_all(api::kStatus.node_agents(), ready(deps_.own()), std::move(broadcast)));
   // A node that has left the ring may have been stopped for good.
   for (const Member& member : deps_.nodes.members())
     if (member.leaves) nodes.errors.erase(member.label);
-  Fleet all = Fleet::of(admin::settle(admin::records_of(nodes.values)),
-                        std::ranges::any_of(nodes.values, &Fleet::is_full));
+  Fleet all =
+      Fleet::of(admin::settle(admin::records_of(nodes.values)), std::ranges::any_of(nodes.values, &Fleet::is_full));
   all.unanswered = nodes.unanswered();
   co_return all;
 }

@@ -87,7 +87,7 @@ class Agents {
     admin::FleetAgent agent{};
     MonotonicTime at{};
     std::shared_ptr<const AgentHealth> health{};
-    bool is_running = false;     // this process has heard it, and it is not absent
+    bool is_running = false;    // this process has heard it, and it is not absent
     bool tells_pulled = false;  // otherwise its own last hour counts
   };
   using Key = std::pair<std::string, std::string>;  // name and address

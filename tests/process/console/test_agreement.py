@@ -322,6 +322,16 @@ def overview_agrees(site: Site, browser: Any) -> None:
     browser.wait(lambda: browser.texts(".problem strong") == problems(), "the problems agree with the CLI")
 
 
+def test_a_killed_agent_is_not_ready(site: Site, browser: Any) -> None:
+    def listed() -> list[list[str]]:
+        return [[f"{agent['name']} {agent['address']}", agent["state"].capitalize()] for agent in site.report("agents")["agents"]]
+
+    wait_for(lambda: listed()[0][1] in ("Unknown", "Missing"), 60, "its report is overdue", 1)
+    browser.open("agents")
+    agree(browser, "section:has(.search)", ["Agent", "State"], listed)
+    assert listed()[0][0].startswith(site.agents[1].name)
+
+
 def test_a_paused_node_is_down_since_its_pause(site: Site, browser: Any) -> None:
     def start_of_outage() -> str | None:
         return next((one["since"] for one in site.report("status")["problems"] if one["code"] == "down"), None)

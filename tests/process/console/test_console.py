@@ -349,7 +349,13 @@ def test_the_agents_page_shows_what_the_command_lists(site, browser):
                 "name": f"worker-{number:03}",
                 "address": f"{site.subnet.prefix}.{100 + number}",
                 "problem": "the cache's disk is full; free some space, or lower `store.reserve`. " * 4 if number == 110 else "",
-                "health": {"uptime_s": 1, "traffic": traffic, "version": "0.5.0" if number in (120, 125) else "0.6.0", "zone": "eu-west-1a", "cache_bytes": number << 30},
+                "health": {
+                    "uptime_s": 1,
+                    "traffic": traffic,
+                    "version": "0.5.0" if number in (120, 125) else "0.6.0",
+                    "zone": "eu-west-1a",
+                    "cache_bytes": number << 30,
+                },
             }
             assert request("POST", site.nodes[1].host, 15003, "/agents", json.dumps(body | fields), tls=site.admin, keep_alive=True).status == 200
 

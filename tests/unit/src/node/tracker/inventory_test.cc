@@ -33,8 +33,8 @@ class AgentInventory : public ::testing::Test {
     counters_ = {};
     inventory_.reset();
     agents_ = std::make_unique<Agents>();
-    inventory_ = std::make_unique<Inventory>(
-        Inventory::Deps{*agents_, nodes_, pool_, record(), [this] { return counters_; }});
+    inventory_ =
+        std::make_unique<Inventory>(Inventory::Deps{*agents_, nodes_, pool_, record(), [this] { return counters_; }});
   }
   void save(bool is_last) { EXPECT_TRUE(clock_.run(loop_.executor(), inventory_->save(is_last))); }
   AgentCounts review_after(Duration pause) {
@@ -48,8 +48,8 @@ class AgentInventory : public ::testing::Test {
     EXPECT_TRUE(agents_->hear({.name = name, .address = "x", .health = health, .pulled = pulled}, name));
   }
   void say_farewell(const std::string& name, const std::string& except = "", PullTotals pulled = {}) {
-    EXPECT_TRUE(
-        agents_->hear({.name = name, .address = "x", .leaves = true, .except = except, .pulled = pulled}, name, "self"));
+    EXPECT_TRUE(agents_->hear({.name = name, .address = "x", .leaves = true, .except = except, .pulled = pulled}, name,
+                              "self"));
   }
   /// `more` are further members of its record.
   void other_node_knows(const std::string& name, const std::string& address, const std::string& more) {
