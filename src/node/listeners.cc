@@ -154,7 +154,7 @@ void Servers::add_admin_routes(http::Router& router) {
   preheat::add_routes(router, *preheat_);
   jobs_.backup->add_routes(router, [this] {
     std::vector<backup::AgentAddress> agents;
-    for (const auto& [agent, health] : swarm_.agents.list()) agents.push_back({agent.address, agent.port});
+    for (const auto& [agent, report] : swarm_.agents.list()) agents.push_back({agent.address, agent.port});
     return agents;
   });
   remotes::add_routes(router, *jobs_.runner, *jobs_.comparison);

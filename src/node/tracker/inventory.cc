@@ -141,7 +141,7 @@ net::Task<> Inventory::save_if_due() {
                       (age >= kTotalsSavedWithin && saved_.hour != last_hour().totals) ||
                       (age >= kReportTimesSavedWithin && deps_.agents.size() > 0);
   const Result<> saved = is_due ? co_await save(false) : Result<>();
-  co_return !saved && saved.error().code == Code::kNoSpace ? Result<>() : saved;  // a full disk is reported elsewhere
+  co_return !saved && saved.error().code == Code::kDiskFull ? Result<>() : saved;  // a full disk is reported elsewhere
 }
 
 net::Task<> Inventory::save(bool is_last) {
