@@ -293,10 +293,11 @@ struct NodeStatus {
   std::optional<std::vector<AgentStatus>> agents{};  // ClusterStatus has these two merged instead
   std::vector<ShardView> shards{};
   AgentCounts agent_states{};
-  PullTotals last_hour{};             // with that of its agents
-  std::optional<double> counted_s{};  // for this long, `last_hour` lacks nothing
-  bool open = false;                  // by access.open
-  std::string state{};                // in ClusterStatus: state_of(*this)
+  PullTotals last_hour{};              // with that of its agents
+  std::optional<double> counted_s{};   // for this long, `last_hour` lacks nothing
+  std::uint64_t uncounted_caches = 0;  // agents that do not say how many bytes they served
+  bool open = false;                   // by access.open
+  std::string state{};                 // in ClusterStatus: state_of(*this)
   void fields(this auto& s, auto each) {
     KR_REQUIRED(label, host, weight, up) KR_SPARSE(error, leaves, state) if (!s.up) return;
     KR_REQUIRED(version, incarnation, blob_store, uptime_s, ready, roles, ring, groups, peers, disk, resident_bytes)
@@ -306,6 +307,7 @@ struct NodeStatus {
     KR_SPARSE(not_ready, not_ready_code, takes_no_pushes, takes_no_pushes_code, backends, remotes, conflicts)
     KR_SPARSE(certificate, users_file, audit_log, open_peers, foreign_backends, certificates, links, zone)
     KR_SPARSE(pull_secrets, notes, fenced, tasks, backend_states, agents, shards, open, agent_states, counted_s)
+    KR_SPARSE(uncounted_caches)
   }
 };
 

@@ -247,6 +247,7 @@ void add_agents(NodeStatus& node, const StatusDeps& deps) {
   node.agent_states = deps.inventory->counts();
   const tracker::Agents::Hour hour = deps.inventory->last_hour();
   node.last_hour = hour.totals;
+  node.uncounted_caches = hour.uncounted_caches;
   node.counted_s = in_seconds(hour.counted);
 }
 

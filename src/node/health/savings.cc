@@ -13,14 +13,17 @@ constexpr double kHourSeconds = 3600;
 
 void add_coverage(Savings& savings, const std::vector<NodeStatus>& nodes) {
   Strings silent, gaps;
+  std::uint64_t caches = 0;
   savings.counted_s = kHourSeconds;
   for (const NodeStatus& node : nodes) {
     if (node.up) savings.counted_s = std::min(savings.counted_s, node.counted_s.value_or(node.uptime_s));
+    caches += node.counted_s ? node.uncounted_caches : node.agents_known;
     if (!node.up) silent.push_back(node.label);
   }
   if (savings.counted_s < kHourSeconds)
     gaps.push_back(fmt::format("complete only for the last {}", human_duration(savings.counted_s)));
   if (!silent.empty()) gaps.push_back(fmt::format("without the share of {}", fmt::join(silent, ", ")));
+  if (caches > 0) gaps.push_back(fmt::format("without the cache hits of outdated agents or nodes ({} hosts)", caches));
   savings.partial = fmt::format("{}", fmt::join(gaps, ", and "));
 }
 

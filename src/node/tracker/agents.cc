@@ -228,7 +228,10 @@ Agents::Hour Agents::last_hour(const std::function<PullTotals()>& counters) {
   Hour hour{hour_.sample(counters(), now), now - counted_since_};
   for (const auto& [key, told] : present_) {
     if (told.tells_pulled || !told.health || !told.health->last_hour) continue;
-    hour.totals = hour.totals + plausible(*told.health->last_hour);
+    PullTotals own = plausible(*told.health->last_hour);
+    own.served_bytes = own.peer_bytes + own.node_bytes;
+    hour.totals = hour.totals + own;
+    ++hour.uncounted_caches;
     hour.counted = std::min<Duration>(hour.counted, now - told.at + std::chrono::seconds(told.health->uptime_s));
   }
   return hour;

@@ -50,7 +50,8 @@ class Agents {
   };
   struct Hour {
     PullTotals totals;
-    Duration counted;  // for this long, nothing is lacking
+    Duration counted;                    // for this long, nothing is lacking
+    std::uint64_t uncounted_caches = 0;  // agents that do not say how many bytes they served
   };
 
   explicit Agents(const Clock& clock = system_clock()) : clock_(clock) {}

@@ -87,7 +87,7 @@ admin::AgentCounts Inventory::counts() const {
   std::vector<FleetAgent> all = records();
   {
     const std::scoped_lock lock(mutex_);
-    // An agent says to all nodes that it stops. The next review shows whether it belongs to another.
+    // An agent says to all nodes that it stops. The next complete review shows whether it belongs to another.
     const double reviewed_s = in_seconds(system_clock().monotonic() - reviewed_at_);
     std::erase_if(all, [&](const FleetAgent& agent) {
       return agent.state == admin::agent_state::kStopped && agent.version.empty() && agent.heard_s < reviewed_s;
@@ -125,7 +125,7 @@ net::Task<> Inventory::review() {
   {
     const std::scoped_lock lock(mutex_);
     namesakes_ = std::move(namesakes);
-    reviewed_at_ = now;
+    if (others.errors.empty()) reviewed_at_ = now;
   }
 
   // A node that reaches no other may be cut off from its agents too.

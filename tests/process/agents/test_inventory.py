@@ -56,14 +56,14 @@ def test_stopped_and_missing_agents_outlast_a_restart_and_are_named(cluster: Pro
     for command in (("where", digest), ("block", digest, "--reason", "test"), ("unblock", digest)):
         done = cluster.run(*command)
         is_named = command[0] != "unblock"  # The missing agent has never heard of the block.
-        assert (done.returncode, killed.name in done.stderr) == (8 if is_named else 0, is_named), done
-        assert stopped.name not in done.stderr
+        assert (done.returncode, killed.name in done.stdout) == (8 if is_named else 0, is_named), done
+        assert stopped.name not in done.stdout
     job = json.loads(cluster.run("preheat", "start", "team-a/app:v1", "--agents", "all", "--detach", "-o", "json").stdout)["jobs"][0]
     assert (job["of"], job["missing"]) == (2, [f"{killed.name} ({killed.host})"])
 
     cluster.nodes[2].kill()
     done = cluster.run("agents")
-    assert done.returncode == 8 and "cannot see the agents of: origin2" in done.stderr, done
+    assert done.returncode == 8 and "cannot see the agents of: origin2" in done.stdout, done
 
 
 def test_what_a_mirror_saved_outlasts_restarts(cluster: Production) -> None:

@@ -446,7 +446,7 @@ def test_the_overview_follows_the_cluster(site, browser):
     assert site.nodes[1].get_tag(f"{APP}:latest").status == 200
     site.nodes[1].push_blob(APP, random_bytes(1 << 20, 2))
     browser.open("overview")
-    browser.expect("Healthy", "3 of 3", "9 of 9 shards", "Served in the last hour", "From peers")
+    browser.expect("Healthy", "3 of 3", "9 of 9 shards", "In the last hour, hosts received", "From peers")
     browser.wait(lambda: browser.texts(".chart summary")[0].endswith(("KB/s", "MB/s")), "the chart shows the push")
     browser.expect("peak", within=card("Tag lookup p99"))
     browser.audit("overview")

@@ -32,6 +32,8 @@ TEST(Savings, SayWhatTheyLack) {
   EXPECT_TRUE(savings_of(status).partial.starts_with("complete only for the last 5m"));
   status.nodes.back().up = false;
   EXPECT_EQ(savings_of(status).partial, "without the share of b");
+  status.nodes.front().uncounted_caches = 2;
+  EXPECT_TRUE(savings_of(status).partial.ends_with("(2 hosts)"));
 }
 
 }  // namespace

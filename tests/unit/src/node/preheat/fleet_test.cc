@@ -39,6 +39,7 @@ class PreheatFleet : public ::testing::Test {
     Selection selection = run(fleet_.select({selector})).value();
     Job job = job_for("app");
     job.set_open_patterns(std::move(selection.open_patterns));
+    job.missing = std::move(selection.missing);
     EXPECT_TRUE(run(jobs_.create(job, std::move(selection.agents))));
     return newest();
   }

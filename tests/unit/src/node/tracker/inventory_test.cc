@@ -130,6 +130,10 @@ TEST_F(AgentInventory, AStoppedAgentCountsOnOneNode) {
   say_farewell("of-a-node-that-is-down");
   EXPECT_EQ(review_after(5min), (AgentCounts{{"stopped", 2}}));
   EXPECT_TRUE(inventory_->own().missing().empty());
+  clock_.advance(1s);
+  say_farewell("may-run-again-beside-a-silent-node");
+  nodes_.bodies.clear();
+  EXPECT_EQ(review_after(10s), (AgentCounts{{"stopped", 2}}));
 }
 
 TEST_F(AgentInventory, CountsACloneOnAnotherNodeAsAProblem) {
@@ -169,9 +173,10 @@ TEST_F(AgentInventory, TheLastHourOutlivesAgentsAndTheNode) {
 
 TEST_F(AgentInventory, AnAgentThatTellsOnlyItsOwnHourCountsOnceAndLimitsTheCoverage) {
   clock_.advance(2h);
-  const AgentHealth health{.uptime_s = 60, .last_hour = PullTotals{.served = 7}};
+  const AgentHealth health{.uptime_s = 60, .last_hour = PullTotals{.served = 7, .peer_bytes = 9}};
   for (int i = 0; i < 2; ++i) ASSERT_TRUE(agents_->hear({.name = "a", .address = "x", .health = health}));
-  EXPECT_EQ(inventory_->last_hour().totals.served, 7U);
+  EXPECT_EQ(inventory_->last_hour().totals, (PullTotals{.served = 7, .peer_bytes = 9, .served_bytes = 9}));
+  EXPECT_EQ(inventory_->last_hour().uncounted_caches, 1U);
   EXPECT_EQ(inventory_->last_hour().counted, 1min);
 }
 
