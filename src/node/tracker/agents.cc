@@ -157,6 +157,8 @@ std::vector<FleetAgent> Agents::move_silent(MonotonicTime now) {
 
 // At the limit, many go at once, so that the search is rare: stopped agents before missing ones, the oldest first.
 void Agents::add_absent(const Key& key, Told told, std::string_view state) {
+  if (!told.tells_pulled && told.health && told.health->last_hour.value_or(PullTotals()) != PullTotals())
+    counted_since_ = clock_.monotonic();  // It takes its figures along.
   told.agent.state = state;
   absent_.insert_or_assign(key, Told{.agent = std::move(told.agent), .at = told.at});
   if (absent_.size() <= kMost) return;

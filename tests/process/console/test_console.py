@@ -346,7 +346,7 @@ def test_the_agents_page_shows_what_the_command_lists(site, browser):
         traffic = {kind: {"ok": 0, "failed": 0} for kind in ("pulls", "pushes", "peers")}
         for number in range(130):
             body = {
-                "name": f"worker-{number:03}",
+                "name": f"worker-{number:03}.eu-west-1.compute.internal",
                 "address": f"{site.subnet.prefix}.{100 + number}",
                 "problem": "the cache's disk is full; free some space, or lower `store.reserve`. " * 4 if number == 110 else "",
                 "health": {

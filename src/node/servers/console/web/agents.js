@@ -13,7 +13,7 @@ const nowrap = content => content && html("span", {class: "nowrap"}, content);
 const ago = seconds => (Number.isFinite(seconds) ? nowrap(`${duration(seconds)} ago`) : null);
 
 const COLUMNS = {
-  Agent: agent => [strong(agent.name), html("div", {class: "muted nowrap"}, agent.address)],
+  Agent: agent => html("div", {class: "host"}, strong(agent.name), html("div", {class: "muted"}, agent.address)),
   State: agent => [nowrap(badge(capitalize(agent.state), TONES[agent.state])), agent.problem && prose(agent.problem)],
   Version: agent => nowrap(agent.version),
   Zone: agent => nowrap(agent.zone),

@@ -178,6 +178,8 @@ TEST_F(AgentInventory, AnAgentThatTellsOnlyItsOwnHourCountsOnceAndLimitsTheCover
   EXPECT_EQ(inventory_->last_hour().totals, (PullTotals{.served = 7, .peer_bytes = 9, .served_bytes = 9}));
   EXPECT_EQ(inventory_->last_hour().uncounted_caches, 1U);
   EXPECT_EQ(inventory_->last_hour().counted, 1min);
+  say_farewell("a");
+  EXPECT_EQ(inventory_->last_hour().counted, 0s);
 }
 
 TEST_F(AgentInventory, RoutineReportsNeedNoWrite) {
