@@ -175,7 +175,7 @@ def test_one_command_starts_a_registry_and_a_mirror_for_an_ordinary_user(kraken,
     serve, pull, status = site.blocks(page, "Use it as a mirror")
     with serving(serve.replace("docker.io", f"http://{registry}:{port}")):
         assert mirrored in host.run(pull.replace("docker.io", f"{registry}-{port}"))
-        totals = r"Last hour: hosts received 1.9 MB: .* 100% from upstreams\n.*\n  agents served [1-9]\d* requests, failed 0 "
+        totals = r"Last hour: hosts received .*% from upstreams\n  upstreams sent 1.9 MB .*\n  agents served [1-9]\d* requests, failed 0 "
         wait_for(lambda: re.search(totals, host.run(status)), 60, "status counts the pull", 1)
         assert mirrored in host.run(f"kraken tag ls {registry}:{port}/library/alpine --json")
 
