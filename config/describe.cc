@@ -6,6 +6,7 @@
 
 #include "config/load.h"
 #include "config/options.h"
+#include "config/policy.h"
 #include "config/stock.h"
 #include "config/values.h"
 
@@ -98,22 +99,29 @@ class SchemaBuilder {
  public:
   template <class C>
   std::string build(const std::string& title, const std::vector<Option<C>>& options) {
-    Schema root;
-    root["$schema"] = "https://json-schema.org/draft/2020-12/schema";
-    root["title"] = title;
-    root.update(closed_object());
-    root["patternProperties"]["^x-"] = Schema::object();
+    Schema root = closed_object();
     property_at(root, "extends") =
         of_key({.kind = Kind::kPath}, "", "Base configuration file that this file overrides.", "");
     const C defaults;
     for (const Option<C>& option : options)
       property_at(root, option.path) =
           of_key(or_null(option.shape()), option.path, option.meaning, option.get(defaults).scalar);
+    return file_of(title, root);
+  }
+
+  std::string build(const std::string& title, const Shape& section) { return file_of(title, of_section(section, "")); }
+
+ private:
+  std::string file_of(const std::string& title, const Schema& object) const {
+    Schema root;
+    root["$schema"] = "https://json-schema.org/draft/2020-12/schema";
+    root["title"] = title;
+    root.update(object);
+    root["patternProperties"]["^x-"] = Schema::object();
     if (!definitions_.empty()) root["$defs"] = definitions_;
     return root.dump(2) + "\n";
   }
 
- private:
   Schema of_key(const Shape& shape, const std::string& path, std::string_view help, const std::string& by_default) {
     Schema schema = of_value(shape, path);
     schema["description"] = std::string(help);
@@ -238,13 +246,12 @@ class PageBuilder {
     return out;
   }
 
+  std::string section(const Shape& shape) { return table_head(shape.name) + rows_below("", shape); }
+
   /// Returns a table for each named section to which a row links, also a row of these tables.
   std::string linked_sections() {
     std::string out;
-    for (std::size_t i = 0; i < linked_.size(); ++i) {
-      const Shape shape = linked_[i];
-      out += table_head(shape.name) + rows_below("", shape);
-    }
+    for (std::size_t i = 0; i < linked_.size(); ++i) out += section(Shape(linked_[i]));  // The list may grow meanwhile.
     return out;
   }
 
@@ -293,6 +300,8 @@ class PageBuilder {
   std::vector<Shape> linked_;
 };
 
+Shape document_shape() { return EntryType<Document>{.name = "document", .declare = fields}.shape(); }
+
 }  // namespace
 
 std::string reference_page() {
@@ -329,11 +338,18 @@ std::string reference_page() {
   PageBuilder page;
   out += page.options_of(node_options());
   out += "\n## `kraken agent`\n" + page.options_of(agent_options());
+  out +=
+      "\n## `kraken apply`\n\nThe keys of a [policy document](../guides/policy.md). `kraken config schema policy` "
+      "prints "
+      "their JSON Schema.\n" +
+      page.section(document_shape());
   return out + "\n## Entries\n" + page.linked_sections();
 }
 
 std::string node_schema() { return SchemaBuilder().build("kraken node", node_options()); }
 
 std::string agent_schema() { return SchemaBuilder().build("kraken agent", agent_options()); }
+
+std::string document_schema() { return SchemaBuilder().build("kraken apply", document_shape()); }
 
 }  // namespace kraken::config

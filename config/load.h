@@ -78,5 +78,7 @@ std::string reference_page();
 /// JSON schema (draft 2020-12) of a node's or an agent's file.
 std::string node_schema();
 std::string agent_schema();
+/// The same of a document for `kraken apply`.
+std::string document_schema();
 
 }  // namespace kraken::config

@@ -319,12 +319,12 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(gc.hold, time(kSecond, 365 * 24 * kHour, "How long a blob may be unreferenced before garbage collection marks it for deletion. Must match on all nodes.", "layers are pushed long before their manifest"));
   KR_OPTION(gc.grace, time(kSecond, 365 * 24 * kHour, "Time between marking a blob and deleting it. A push that checks or references the blob "
                                                       "cancels the deletion. Must exceed the longest push, which would otherwise have to restart.", "disks are small; keep it at one hour or more"));
-  KR_OPTION(retention, nested("[Retention](../guides/images.md#retention) rules that delete tags and manifests automatically, as "
+  KR_OPTION(retention, reloads(nested("[Retention](../guides/images.md#retention) rules that delete tags and manifests automatically, as "
                                       "`{repositories, tags: [{match, keep: {newest, pushed_within, pulled_within}}], untagged: {keep: "
-                                      "{pushed_within}}}`. Content that matches no rule is kept. Must match on all nodes.", "builds push short-lived tags"));
-  KR_OPTION(notifications.endpoints, nested("[Webhook](../guides/webhooks.md) endpoints for push, delete and pull events, as `{name, url, ...}`. Must match on all nodes."));
-  KR_OPTION(protect, nested("Rules for protected (immutable) tags, as `{repositories, tags, from: [overwrite, delete]}`; see "
-                                    "[retention](../guides/images.md#protected-tags). Must match on all nodes.", "published releases must not change"));
+                                      "{pushed_within}}}`. Content that matches no rule is kept. Must match on all nodes.", "builds push short-lived tags")));
+  KR_OPTION(notifications.endpoints, reloads(nested("[Webhook](../guides/webhooks.md) endpoints for push, delete and pull events, as `{name, url, ...}`. Must match on all nodes.")));
+  KR_OPTION(protect, reloads(nested("Rules for protected (immutable) tags, as `{repositories, tags, from: [overwrite, delete]}`; see "
+                                    "[retention](../guides/images.md#protected-tags). Must match on all nodes.", "published releases must not change")));
   KR_OPTION(backup.to, nested("Where [backups](../operations/backup.md) are stored: a directory that all nodes mount, or `{backend: {s3: ...}}` as in `backends`. Must match on all nodes."));
   KR_OPTION(backup.schedule, text("When the cluster takes a backup, as five cron fields in UTC; empty is never. Must match on all nodes."));
   KR_OPTION(backup.keep_last, number(1, 100'000, "Number of newest backups that pruning keeps, whatever their age."));
@@ -359,7 +359,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(enrollment.grace, time(0, 365 * 24 * kHour, "How long after its certificate has expired an agent may still [renew it](../guides/tls.md#enroll-agents-with-a-join-token). An expired certificate is accepted for nothing else."));
   KR_OPTION(admin.port, port("Port for health checks, metrics, status and the admin API."));
   KR_OPTION(backends, nested("[Storage backends](../guides/backends.md) that receive pushed content and supply content the cluster lacks. The first entry whose `namespace` matches the repository applies. Must match on all nodes.", "images must outlive the cluster, or you need a pull-through cache"));
-  KR_OPTION(remotes, nested("[Replication](../guides/replication.md) targets, as `name: {address, type, match, deletes, security}` or, in Uber Kraken's format, `host:port: [expression]`. Must match on all nodes.", "another site needs the same images"));
+  KR_OPTION(remotes, reloads(nested("[Replication](../guides/replication.md) targets, as `name: {address, type, match, deletes, security}` or, in Uber Kraken's format, `host:port: [expression]`. Must match on all nodes.", "another site needs the same images")));
   KR_OPTION(origin.backends, nested("Storage backends for blobs only, as in Uber Kraken's origin. Same format as `backends`, and matched first."));
   KR_OPTION(origin.port, port("Port for the blob API, also used between nodes."));
   KR_OPTION(origin.peer_port, port("Port for the peer-to-peer protocol."));
@@ -371,7 +371,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(tracker.peerhandoutpolicy.priority, choice({"default", "completeness"}, "Order of peers in an announce response. `default` is unsorted; `completeness` lists agents with the whole blob, then origins, then the rest."));
   KR_OPTION(tracker.peerstore.local.ttl, time(kSecond, kAny, "Time after its last announce at which the tracker drops a peer."));
   KR_OPTION(build_index.backends, nested("Storage backends for tags only, as in Uber Kraken's build-index. Same format as `backends`."));
-  KR_OPTION(build_index.remotes, nested("Additional replication targets, in the format of `remotes`."));
+  KR_OPTION(build_index.remotes, reloads(nested("Additional replication targets, in the format of `remotes`.")));
   KR_OPTION(build_index.port, port("Port for the tag API."));
   KR_OPTION(build_index.write_through, boolean("Acknowledge a tag push only after the backend has stored it, or after 30 seconds with a Warning header.", "another system reads the backend right after each push"));
   KR_OPTION(build_index.upstream_tag_ttl, time(0, 720 * kHour, "Time for which a node serves a cached tag without asking the upstream registry. With 0, it asks at each pull, and at most once a second for a tag. Preheat always asks.", "the upstream limits requests, and a moved tag may be seen late"));

@@ -33,6 +33,27 @@ Binding from_binding(ProtectRule& rule) {
   return as::items({.kind = Kind::kChoice, .choices = {"overwrite", "delete"}}, std::move(printed), read);
 }
 
+/// A list of expressions becomes one with alternatives.
+Binding protected_tags_binding(std::string& expression) {
+  const auto read = [&expression](const Tree& tree, const ErrorScope& scope) -> Result<> {
+    std::string one;
+    KR_CHECK(as::text(one, check_tag_expression).read(tree, scope));
+    if (expression.contains("(?")) expression = "(?:" + expression + ")";  // Its flags must not reach the next one.
+    expression += (expression.empty() ? "" : "|") + one;
+    return {};
+  };
+  Binding binding = as::text(expression);
+  const Binding list = as::items({.kind = Kind::kText}, {}, read);
+  binding.shape = list.shape;
+  binding.read = list.read;
+  return binding;
+}
+
+Result<> complete_protect_rule(ProtectRule& rule, const std::vector<ProtectRule>&) {
+  if (!rule.from_overwrite && !rule.from_delete) rule.from_overwrite = rule.from_delete = true;
+  return {};
+}
+
 Result<> check_retention_rule(RetentionRule& rule, const std::vector<RetentionRule>&) {
   if (rule.tags.empty() && !rule.untagged) return fail(Code::kInvalidArgument, "has neither `tags` nor `untagged`");
   return {};
@@ -74,9 +95,9 @@ Fields fields(RetentionRule& rule) {
 Fields fields(ProtectRule& rule) {
   return {
       repositories_field(rule.repositories),
-      {"tags", as::required(as::text(rule.tags, check_tag_expression), "use \".*\" to match all"),
-       "Regular expression for the whole tag."},
-      {"from", as::required(from_binding(rule), "list overwrite, delete or both"), "What is refused."},
+      {"tags", as::required(protected_tags_binding(rule.tags), "use \".*\" to match all"),
+       "Regular expressions for the whole tag."},
+      {"from", from_binding(rule), "What is refused. If empty, both."},
   };
 }
 
@@ -86,7 +107,8 @@ Binding binding_of(std::vector<RetentionRule>& rules) {
 }
 
 Binding binding_of(std::vector<ProtectRule>& rules) {
-  return as::entries(rules, {.name = "protect_rule", .subject = "a rule", .declare = fields});
+  return as::entries(rules,
+                     {.name = "protect_rule", .subject = "a rule", .declare = fields, .check = complete_protect_rule});
 }
 
 }  // namespace kraken::config

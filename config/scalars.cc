@@ -27,7 +27,7 @@ constexpr auto kAddressKeys = std::to_array<std::string_view>({"discovery", "doc
 
 /// Endings of keys whose values may be any bytes.
 constexpr auto kSecretEndings = std::to_array<std::string_view>(
-    {"password", "token", "secret", "secret_access_key", "access_blob", "connection_string"});
+    {"password", "password_hash", "token", "secret", "secret_access_key", "access_blob", "connection_string"});
 
 constexpr std::string_view kHasUserPart =
     "has a user name or password before the host; remove it, and give credentials in their own keys, such as "

@@ -257,6 +257,8 @@ std::string scalar_yaml(const std::string& text, bool is_in_brackets = false) {
     if (c == '$' && text.compare(i, 2, "${") == 0) out += '$';  // read back, $${ is a literal ${
     if (c == '\n') {
       out += "\\n";
+    } else if (c == '\r') {
+      out += "\\r";
     } else {
       out += c;
     }

@@ -201,6 +201,11 @@ std::string format_duration(Duration value) {
   return out;
 }
 
+std::string format_period(Duration value) {
+  constexpr std::chrono::days kDay{1};
+  return value >= kDay && value % kDay == Duration() ? fmt::format("{}d", value / kDay) : format_duration(value);
+}
+
 std::string format_bytes(std::uint64_t value) {
   if (value == 0) return "0B";
   std::size_t power = 0;

@@ -25,6 +25,8 @@ Result<DiskAmount> parse_disk_amount(std::string_view text);
 
 /// The shortest text that parses back to the same value: "1h30m", "4MB", "1Gbit".
 std::string format_duration(Duration value);
+/// The same, but whole days as "30d".
+std::string format_period(Duration value);
 std::string format_bytes(std::uint64_t value);
 std::string format_bits(std::uint64_t value);
 std::string format_disk_amount(const DiskAmount& value);

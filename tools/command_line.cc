@@ -51,6 +51,7 @@ Exit codes:
   6    corrupt data
   8    partly done: some hosts, images or attachments were left out
   9    a conditional write lost against another change
+  10   `apply --dry-run` found a difference
   70   disk failure in a running node; the node can be restarted
   141  standard output was closed (broken pipe))";
 

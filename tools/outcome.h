@@ -23,6 +23,7 @@ enum ExitCode : int {
   kExitDamaged = 6,        // Data on the disk or from the network is corrupt.
   kExitPartial = 8,        // The work is done, except on the hosts that standard error names.
   kExitChanged = 9,        // A conditional write lost against another change.
+  kExitDrift = 10,         // A dry run has found a difference.
   kExitInterrupted = 130,  // A shell reports SIGINT with this code.
   kExitClosedPipe = 141,   // The reader of standard output went away first. A shell reports SIGPIPE with this code.
 };

@@ -15,6 +15,9 @@ using Rows = std::vector<std::vector<std::string>>;
 /// Aligns the columns.
 std::string format_table(const Rows& rows);
 
+/// For a table's cell.
+inline std::string or_dash(const std::string& text) { return text.empty() ? "-" : text; }
+
 /// Returns "1 blob" or "2 blobs".
 std::string plural(std::uint64_t count, std::string_view noun);
 

@@ -95,6 +95,7 @@ BENCHMARKS: dict[str, Benchmark] = {
     "floor/tls": floor.tls,
     "start/preheat": start.preheat,
     "start/igzip": start.igzip,
+    "teams/apply": teams.apply,
     "teams/push_cpu": teams.push_cpu,
     "teams/pull_secrets": teams.pull_secrets,
     "aged/costs": aged.costs,

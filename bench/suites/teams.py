@@ -1,9 +1,11 @@
-"""The cost of quotas, robot tokens and pull secrets."""
+"""The cost of documents, quotas, robot tokens and pull secrets."""
 
 import itertools
 import json
+import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from bench.clients import REGISTRY_PORT
 from bench.context import Context
@@ -13,12 +15,50 @@ from bench.fleet.links import Links, inside
 from bench.sampling import interleave
 from bench.suites.fleet import NODES, Deployed, Scenario, race, start_secured
 from bench.usage import cpu_during
-from tests.support.harness import Node, random_bytes, request
+from tests.support.harness import Node, Production, random_bytes, request
 from tests.support.harness.access import basic, bearer, guarded, push
 from tests.support.harness.private_registry import PrivateRegistry, password_of
 from tests.support.harness.upstream import certificate
 
 PUSHES = 200
+
+
+def document_of(teams: int, version: int) -> str:
+    """Every entry differs from that of another version."""
+    sections: dict[str, list[str]] = {key: [] for key in ("groups", "rules", "tokens", "quotas", "protect", "retention", "webhooks")}
+    for team in (f"team{number}" for number in range(teams)):
+        own = f"repositories: [{team}/**]"
+        sections["groups"].append(f"{team}: [user:{team}-a{version}, user:{team}-b{version}]")
+        sections["rules"].append(f"- {{{own}, to: [group:{team}], may: [{'push' if version % 2 else 'overwrite'}]}}")
+        sections["tokens"].append(f"{team}-ci: {{may: [push], on: [{team}/**], secret: {team}-{version:032}}}")
+        sections["quotas"].append(f"{team}/**: {500 + version}GB")
+        sections["protect"].append(f"- {{{own}, tags: ['v{version}.*']}}")
+        sections["retention"].append(f"- {{{own}, tags: [{{match: 'pr-.*', keep: {{newest: {20 + version}}}}}]}}")
+        sections["webhooks"].append(f"- {{name: {team}, url: 'http://127.0.0.1:9/{version}', {own}}}")
+    return "name: teams\n" + "".join(f"{key}:\n" + "".join(f"  {line}\n" for line in lines) for key, lines in sections.items())
+
+
+def apply(context: Context) -> Iterator[Figure]:
+    """`kraken apply` of one document with 300 teams, and with one, until all three nodes enforce it."""
+    with Production(context.kraken, agents=0) as cluster:
+        cluster.start()
+        file = Path(cluster.folder, "teams.yaml")
+
+        def seconds(teams: int, version: int, expected: str) -> float:
+            file.write_text(document_of(teams, version))
+            start = time.monotonic()
+            done = cluster.run("apply", str(file))
+            took = time.monotonic() - start
+            assert done.returncode == 0 and expected in done.stdout, done.stdout[-1000:]
+            for node in cluster.nodes:
+                login = basic("ci", f"team{teams - 1}-{version:032}")
+                assert node.registry("GET", "/v2/", headers=login, tls=cluster.no_certificate).status == 200
+            return took
+
+        yield Figure("teams/apply_1", "s", [seconds(1, run, "All 3 nodes") for run in range(context.runs)])
+        versions = range(context.runs, 2 * context.runs)
+        yield Figure("teams/apply_300", "s", [seconds(300, version, "All 3 nodes") for version in versions], target=2, at_most=True)
+        yield Figure("teams/apply_300_again", "s", [seconds(300, versions[-1], "No changes") for _ in versions], target=2, at_most=True)
 
 
 def push_cpu(context: Context) -> Iterator[Figure]:

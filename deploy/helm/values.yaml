@@ -96,6 +96,15 @@ agent:
   # Merged over the generated agent.yaml.
   config: {}
 
+# Teams, webhooks, mirrors and more, which a job applies after each installation and upgrade. See docs/guides/policy.md.
+policy:
+  # Each is a document, or its text. To remove one, leave only its `name` here for one upgrade.
+  documents: []
+  # Sources of variables for ${NAME} in them, such as a Secret with the tokens' secrets.
+  envFrom: []
+  # Take over the entries that commands or `node.config` have set.
+  takeOver: false
+
 # Lets pods download models from their worker's agent. See docs/guides/models.md.
 podAccess:
   # Clients in these networks need no credentials. They may pull all that the agent may, and use its API.

@@ -3,6 +3,7 @@
 
 #include "src/api/messages/admin.h"
 #include "src/api/messages/common.h"
+#include "src/api/messages/policy.h"
 #include "src/api/messages/preheat.h"
 #include "src/api/messages/retention.h"
 #include "src/api/messages/teams.h"
@@ -131,6 +132,9 @@ inline constexpr struct Teams {
     std::string agent{};  // a prefix of names
     void fields(this auto& s, auto each) { KR_SPARSE(image, blobs, agent) }
   };
+  Typed<void, policy::ApplyResult, policy::ApplyRequest> apply_policy{
+      team(kPut, "/policy"), {.body_bytes = 4 << 20, .response_bytes = 64 << 20, .timeout = std::chrono::minutes(1)}};
+  Typed<policy::ExportQuery, policy::Export> export_policy{team(kGet, "/policy"), {.response_bytes = 64 << 20}};
   Typed<void, teams::RobotList> tokens{team(kGet, "/rights/tokens")};
   Typed<Robot, teams::Applied> create_token{team(kPut, tokens.path)}, rotate_token{team(kPatch, tokens.path)},
       remove_token{team(kDelete, tokens.path)};

@@ -97,7 +97,11 @@ Admittance::Admittance(Deps deps, const kv::View& store, bool is_filling) : deps
 void Admittance::note_record() { is_closed_ = !deps_.followed.below(kClosed.prefix).empty(); }
 
 void Admittance::share_rights() {
-  if (is_known_) deps_.runtime.gate->share(access::Directory::of(deps_.followed.below(metadata::kRightsPrefix)));
+  deps_.policy.subscribe([gate = deps_.runtime.gate](const policy::Snapshot& now, const policy::Snapshot& before) {
+    const bool is_same = before.has_rows() && now.rights() == before.rights() &&
+                         now.version<config::AccessRule>() == before.version<config::AccessRule>();
+    if (now.has_rows() && !is_same) gate->share(access::Directory::of(now));
+  });
 }
 
 net::Task<> Admittance::run(const admin::StatusDeps& cluster, std::vector<config::AccessRule> former_rules) {
@@ -107,20 +111,19 @@ net::Task<> Admittance::run(const admin::StatusDeps& cluster, std::vector<config
   if (has_logins()) {
     has_former_rules_ = !former_rules.empty() && !has_switched_;  // an open cluster did not rely on them
     deps_.runtime.gate->set_first_rules(has_former_rules_ ? std::move(former_rules) : access::rules_of_new_cluster());
-    scope.add(deps_.followed.follow(settings, metadata::kRightsPrefix, [this](const auto&) { share_rights(); }));
   }
 
   while (!is_known_) {
     auto learned = co_await catch_up(cluster);
     if (learned) {
       is_known_ = true;
-      if (has_logins()) share_rights();
     } else {
       if (!has_logins() && learned.error().code == Code::kDenied) co_return learned;
       KR_CO_CHECK(unless_cancelled(std::move(learned)));
       KR_CO_CHECK(co_await net::sleep_for(kLookSoon));
     }
   }
+  if (has_logins()) share_rights();
   const bool is_upgrading = !deps_.client.is_upgrade_finished();
   const auto write = [this, is_upgrading] { return write_last_mode(deps_.runtime.config, is_upgrading); };
   auto written = co_await deps_.runtime.pool->run(write);
@@ -138,7 +141,7 @@ net::Task<> Admittance::run(const admin::StatusDeps& cluster, std::vector<config
 net::Task<> Admittance::catch_up(const admin::StatusDeps& cluster) {
   if (has_logins()) {
     KR_CO_CHECK(co_await close());
-    KR_CO_CHECK(co_await deps_.followed.catch_up(deps_.client.settings(), std::string(metadata::kRightsPrefix)));
+    KR_CO_CHECK(co_await deps_.policy.current());
   }
   KR_CO_CHECK(co_await deps_.followed.catch_up(deps_.client.settings(), kClosed.of()));
   if (!has_logins() && !deps_.client.is_upgrade_finished()) co_return co_await await_nodes_with_logins(cluster);

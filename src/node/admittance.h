@@ -15,6 +15,7 @@
 #include "src/node/health/status.h"
 #include "src/node/metadata/client.h"
 #include "src/node/metadata/settings_follower.h"
+#include "src/node/policy/live.h"
 #include "src/node/runtime.h"
 
 namespace kraken::node {
@@ -33,6 +34,7 @@ class Admittance {
     Runtime& runtime;
     metadata::Client& client;
     metadata::SettingsFollower& followed;
+    policy::Live& policy;
   };
 
   /// `is_filling`: the node came without data, and may not have all of its rows yet.
@@ -58,6 +60,7 @@ class Admittance {
   bool has_logins() const { return deps_.runtime.gate != nullptr; }
   bool is_exempt(const http::Operation& operation) const;
   void note_record();
+  /// From now on, the gate gets the rights of each snapshot.
   void share_rights();
   void set_not_open(std::vector<std::string> labels);
   net::Task<> catch_up(const admin::StatusDeps& cluster);

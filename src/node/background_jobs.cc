@@ -1,7 +1,6 @@
 #include "src/node/background_jobs.h"
 
 #include "config/host.h"
-#include "config/shared.h"
 #include "src/base/file.h"
 #include "src/base/ttl_cache.h"
 #include "src/net/identity.h"
@@ -26,10 +25,18 @@ tasks::PullNotes::Options pull_note_options(const config::NodeConfig::Gc& gc) {
   return options;
 }
 
+/// Every change of a document rewrites the document's own row.
+net::Task<> catch_up(const policy::Live* live) {
+  KR_CO_CHECK(co_await live->current({metadata::kDocuments.of(), metadata::kReviews.of()}));
+  co_return Result<>();
+}
+
 }  // namespace
 
 Result<> BackgroundJobs::open() {
-  KR_TRY(auto rules, tasks::RetentionRules::make(config_.retention));
+  const policy::Live& live = *metadata_.policy;
+  const auto rules =
+      live.derive<tasks::RetentionRules, policy::Retention, config::ProtectRule>(tasks::RetentionRules::from);
   auto note_options = pull_note_options(config_.gc);
   note_options.has_backends = [this] { return external_.backends->is_used(); };
   // Scopes stop in the reverse order of their creation, so pulls are noted until the jobs have ended.
@@ -40,14 +47,14 @@ Result<> BackgroundJobs::open() {
   scheduler = std::make_unique<jobs::Scheduler>(*runner, *metadata_.client, led_shards, workers_);
   tasks::CacheExpiry::Options expiry{.period = config_.gc.cache_expiry,
                                      .is_disabled = config_.gc.cache_expiry_disabled || config_.gc.disabled,
-                                     .pulls_lag = note_options.day + 2 * note_options.write_interval,
-                                     .has_retention = std::bind_front(&tasks::RetentionRules::looks_at_tags, rules)};
+                                     .pulls_lag = note_options.day + 2 * note_options.write_interval};
+  expiry.has_retention = [rules](const Repository& repository) { return rules()->looks_at_tags(repository); };
   expiry.can_fetch = std::bind_front(&catalog::BackendImporter::can_fetch, storage_.catalog->importer());
   expiry.has_upstream = [this] { return blobs::has_upstream(*external_.backends); };
   cache_expiry = std::make_unique<tasks::CacheExpiry>(std::move(expiry), *storage_.catalog);
   leftovers = std::make_unique<tasks::Leftovers>(*metadata_.client, external_.backends.get(), config_.gc.history);
   retention =
-      std::make_unique<tasks::Retention>(std::move(rules), *storage_.catalog, cache_expiry.get(), &metadata_.settings,
+      std::make_unique<tasks::Retention>(rules, *storage_.catalog, cache_expiry.get(), std::bind_front(catch_up, &live),
                                          [this] { return storage_.blobs->disk.push_load(); });
   executor = std::make_unique<tasks::Executor>(
       tasks::Options{.collects = !config_.gc.disabled,
@@ -71,10 +78,10 @@ Result<> BackgroundJobs::open() {
   replication_.add_to(*executor);
   comparison = std::make_unique<remotes::Comparison>(replication_, content, *runtime_.jobs_loop);
   const auto own = [this] { return sender(); };
-  notifier = std::make_unique<remotes::Notifier>(remotes::Notifier::Options{.sender = own}, *external_.endpoints,
+  notifier = std::make_unique<remotes::Notifier>(remotes::Notifier::Options{.sender = own}, storage_.endpoints,
                                                  *metadata_.client, *external_.client, led_shards, workers_,
                                                  *runtime_.jobs_loop);
-  pull_events = std::make_unique<remotes::PullEvents>(remotes::PullEvents::Options{.sender = own}, *external_.endpoints,
+  pull_events = std::make_unique<remotes::PullEvents>(remotes::PullEvents::Options{.sender = own}, storage_.endpoints,
                                                       *external_.client, workers_, *runtime_.jobs_loop);
   pulls = std::make_unique<Pulls>(
       Pulls::Deps{*pull_notes, *pull_record, *pull_events, *metadata_.client, runtime_.gate.get(), config_.gc.scanners},
@@ -112,8 +119,8 @@ void BackgroundJobs::add_schedules() {
     return paused.empty() ? retention->why_off() : std::string(paused);
   };
   scheduler->add({.kind = "retention",
-                  .first = tasks::Retention::kReviewTime,
-                  .settings = config::shared_values(config_)["retention"] + config::shared_values(config_)["protect"],
+                  .first = policy::kReviewTime,
+                  .settings = [this] { return metadata_.policy->snapshot()->file_deletion(); },
                   .why_paused = why_paused,
                   .job = std::bind_front(&tasks::Retention::run_scheduled, retention.get())});
   const auto expire = [this](jobs::Run&, kv::ShardId shard) {
@@ -139,10 +146,9 @@ void BackgroundJobs::add_schedules() {
                   .why_paused = why_no_cleanup,
                   .job = std::bind_front(&tasks::CacheExpiry::expire, cache_expiry.get())});
   scheduler->add_for_cluster(backup->schedule());
-  for (const std::string& remote : replication_.names())
-    scheduler->add({.kind = "replicate",
-                    .subject = remote,
-                    .job = std::bind_front(&remotes::Comparison::run_scheduled, comparison.get())});
+  scheduler->add({.kind = "replicate",
+                  .subjects = [this] { return replication_.names(); },
+                  .job = std::bind_front(&remotes::Comparison::run_scheduled, comparison.get())});
 }
 
 net::Task<void> BackgroundJobs::set_new_cluster_defaults() {

@@ -10,6 +10,7 @@
 #include "src/node/catalog/backends/backend_versions.h"
 #include "src/node/pulls.h"
 #include "src/node/replication/comparison.h"
+#include "src/node/replication/notifier.h"
 #include "src/node/storage.h"
 #include "src/node/upkeep/backend_repair.h"
 #include "src/node/upkeep/executor.h"

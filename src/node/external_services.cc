@@ -6,9 +6,7 @@ ExternalServices::ExternalServices(Runtime& runtime)
     : client(std::make_unique<http::Client>(*runtime.pool, http::outbound())),
       backends(std::make_unique<backend::Backends>(backend::Backends::make(runtime.config, *client, *runtime.pool))),
       backend_health(std::make_unique<backend::HealthProbe>(*backends)),
-      upstreams(std::make_unique<backend::UpstreamWatch>(*backends)),
-      remotes(std::make_unique<const remotes::Remotes>(runtime.config)),
-      endpoints(std::make_unique<const remotes::Endpoints>(runtime.config.notifications.endpoints)) {
+      upstreams(std::make_unique<backend::UpstreamWatch>(*backends)) {
   runtime.watching->add(backend_health->watch());
   runtime.watching->add(upstreams->watch());
 }

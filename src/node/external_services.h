@@ -1,11 +1,9 @@
 #pragma once
-// What a node contacts outside its cluster: backends, remote registries and notification endpoints.
+// What a node contacts outside its cluster: its backends, and the client that remotes and webhooks also use.
 
 #include <memory>
 
 #include "src/node/replication/conflicts.h"
-#include "src/node/replication/notifier.h"
-#include "src/node/replication/remotes.h"
 #include "src/node/runtime.h"
 #include "storage/backend/backends.h"
 #include "storage/backend/health_probe.h"
@@ -20,8 +18,6 @@ struct ExternalServices {
   std::unique_ptr<backend::Backends> backends;  // Even an empty one can get a mirror by a reload.
   std::unique_ptr<backend::HealthProbe> backend_health;
   std::unique_ptr<backend::UpstreamWatch> upstreams;
-  std::unique_ptr<const remotes::Remotes> remotes;
-  std::unique_ptr<const remotes::Endpoints> endpoints;
   remotes::Conflicts conflicts;
 };
 

@@ -17,6 +17,7 @@
 #include "src/node/offline/inspect_requests.h"
 #include "src/node/health/node_status.h"
 #include "src/node/health/process.h"
+#include "src/node/servers/admin/cluster/policy_routes.h"
 #include "src/node/servers/admin/cluster/repair.h"
 #include "src/node/servers/admin/content/repositories.h"
 #include "src/node/servers/admin/content/retention.h"
@@ -145,7 +146,8 @@ void Servers::add_admin_routes(http::Router& router) {
   admin::add_cache_routes(router, *storage_.catalog, *storage_.blobs, *jobs_.cache_expiry);
   admin::add_import_route(router, *jobs_.runner, *storage_.catalog, *external_.backends);
   admin::add_retention_routes(router, *jobs_.runner, *jobs_.retention);
-  admin::add_rights_routes(router, {.metadata = metadata_.client.get(), .gate = runtime_.gate.get(), .cluster = &status_});
+  admin::add_rights_routes(router, {.metadata = metadata_.client.get(), .policy = metadata_.policy.get(), .gate = runtime_.gate.get(), .cluster = &status_});
+  admin::add_policy_routes(router, {*metadata_.client, *metadata_.policy, runtime_.gate.get(), status_, config_, *runtime_.pool});
   admin::add_inspect_routes(router, {*metadata_.store, config_.metadata.path, config_.blobs.path}, *runtime_.pool);
   admin::add_repository_routes(router, *jobs_.runner, *storage_.catalog, [this] { return storage_.blobs->disk.push_load(); });
   teams::add_routes(router, *teams_);

@@ -58,11 +58,13 @@ Result<> Metadata::open() {
   liveness = std::make_unique<Liveness>(*groups, runtime_.label);
   port = std::make_unique<metadata::GroupPort>(*groups);
   client = std::make_unique<metadata::Client>(*port, shards, blocks, client_options());
-  admittance = std::make_unique<Admittance>(Admittance::Deps{runtime_, *client, settings}, *store, is_filling_);
+  policy = std::make_unique<policy::Live>(config_, settings, client->settings(), *store);
+  admittance =
+      std::make_unique<Admittance>(Admittance::Deps{runtime_, *client, settings, *policy}, *store, is_filling_);
   const teams::OtherNodes other_nodes{nodes, [this](const std::string& label) { return liveness->up(label); }};
-  teams = std::make_unique<teams::Service>(
-      teams::Service::Deps{*client, settings, blocks, runtime_.gate.get(), external_.backends.get(), other_nodes},
-      *store);
+  teams = std::make_unique<teams::Service>(teams::Service::Deps{*client, settings, *policy, blocks, runtime_.gate.get(),
+                                                                external_.backends.get(), other_nodes},
+                                           *store);
   return {};
 }
 
@@ -171,6 +173,7 @@ metadata::Pauses Metadata::pauses() const {
 }
 
 void Metadata::start(const admin::StatusDeps& cluster) {
+  policy->add_workers(*runtime_.watching);
   teams->add_workers(*runtime_.watching);
   runtime_.watching->add(settings.follow(client->settings(), metadata::kDeletionPaused.prefix,
                                          std::bind_front(&Metadata::note_pause, this)));

@@ -81,6 +81,7 @@ class Metadata final : private metadata::state::Observer, private metadata::Clus
   std::unique_ptr<Liveness> liveness;
   std::unique_ptr<metadata::GroupPort> port;
   std::unique_ptr<metadata::Client> client;
+  std::unique_ptr<policy::Live> policy;
   std::unique_ptr<Admittance> admittance;
   std::unique_ptr<teams::Service> teams;
 

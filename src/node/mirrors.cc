@@ -46,11 +46,24 @@ net::Task<http::Refusal> refuse_upstream_name(const backend::Backends* backends,
 
 Mirrors::Mirrors(backend::Backends& backends, const config::NodeConfig& config,
                  std::function<std::vector<std::string>()> own_hosts)
-    : backends_(backends), ports_(config.proxy), own_hosts_(std::move(own_hosts)) {
-  reload(config.registry);
+    : backends_(backends), ports_(config.proxy), own_hosts_(std::move(own_hosts)), settings_(config.registry) {}
+
+void Mirrors::reload(config::NodeConfig::Registry settings) {
+  const std::scoped_lock changing(changing_);
+  settings.mirrors = settings_.mirrors;
+  take(std::move(settings));
 }
 
-void Mirrors::reload(const config::NodeConfig::Registry& settings) {
+void Mirrors::set_mirrors(const policy::Snapshot& snapshot) {
+  const std::scoped_lock changing(changing_);
+  config::NodeConfig::Registry settings = settings_;
+  settings.mirrors.clear();
+  for (const policy::EntryPtr& entry : snapshot.all<config::Mirror>())
+    if (entry->problem.empty()) settings.mirrors.push_back(entry->as<config::Mirror>());
+  take(std::move(settings));
+}
+
+void Mirrors::take(config::NodeConfig::Registry settings) {
   const std::set<std::string> own = own_names(settings);
   config::NodeConfig::Registry others = settings;
   std::erase_if(others.mirrors,
@@ -58,7 +71,7 @@ void Mirrors::reload(const config::NodeConfig::Registry& settings) {
   // An agent that hears of a registry asks for its images at once.
   backends_.set_mirrors(others);
   const std::scoped_lock lock(mutex_);
-  settings_ = settings;
+  settings_ = std::move(settings);
 }
 
 std::set<std::string> Mirrors::own_names(const config::NodeConfig::Registry& settings) const {

@@ -7,6 +7,7 @@
 
 #include "http/rules.h"
 #include "src/api/messages/names.h"
+#include "src/node/policy/snapshot.h"
 #include "src/registry/oci/registry.h"
 #include "storage/backend/backends.h"
 
@@ -18,8 +19,10 @@ class Mirrors final : public registry::Mirrors {
   Mirrors(backend::Backends& backends, const config::NodeConfig& config,
           std::function<std::vector<std::string>()> own_hosts);
 
-  /// Blocks. REQUIRES: one caller at a time.
-  void reload(const config::NodeConfig::Registry& settings);
+  /// Takes the settings, but not their mirrors. Blocks.
+  void reload(config::NodeConfig::Registry settings);
+  /// Takes the mirrors of the policy. One that lacks its secret is left out, so that it locks no account. Blocks.
+  void set_mirrors(const policy::Snapshot& snapshot);
   net::Task<std::optional<Repository>> find(std::string host, Repository repository) override;
   /// Of HOST/REPOSITORY, with any tag, digest or wildcards. As it is, unless HOST is an upstream or this cluster.
   std::string stored_name(const std::string& name) const;
@@ -29,14 +32,16 @@ class Mirrors final : public registry::Mirrors {
   api::MirroredRegistries describe() const;
 
  private:
+  void take(config::NodeConfig::Registry settings);  // It requires changing_.
   std::set<std::string> own_names(const config::NodeConfig::Registry& settings) const;
   bool rejects_unknown() const;  // It requires mutex_.
 
   backend::Backends& backends_;
   const config::NodeConfig::Proxy ports_;
   const std::function<std::vector<std::string>()> own_hosts_;
+  std::mutex changing_;
   mutable std::mutex mutex_;
-  config::NodeConfig::Registry settings_;  // guarded by mutex_
+  config::NodeConfig::Registry settings_;  // Writing it takes both mutexes, and reading one.
 };
 
 void add_registries_route(http::Router& router, const Mirrors& mirrors);

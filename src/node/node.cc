@@ -147,6 +147,7 @@ void Node::reload(const config::NodeConfig& config) {
 Result<> Node::set_hashstate(const config::NodeConfig& config) {
   return impl_->membership->set_hashstate(config, *impl_->metadata->groups);
 }
+void Node::reload_policy(const config::NodeConfig& config) { impl_->metadata->policy->set_file(config); }
 void Node::reload_agent_settings(const config::NodeConfig& config) {
   impl_->servers->reload(config);
   impl_->health->reload(config);

@@ -65,6 +65,7 @@ class Node {
   void reload(const config::NodeConfig& config);
   /// Takes the hashstate, unless it changes this node's label or address. An error changes nothing. Between start and stop.
   Result<> set_hashstate(const config::NodeConfig& config);
+  void reload_policy(const config::NodeConfig& config);
   void reload_agent_settings(const config::NodeConfig& config);
   net::Loops& loops();
   net::Workers& workers();

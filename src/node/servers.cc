@@ -32,6 +32,11 @@ Result<> Servers::open() {
       std::ranges::copy(own->front().hosts, std::back_inserter(hosts));
     return hosts;
   });
+  metadata_.policy->subscribe([this](const policy::Snapshot& now, const policy::Snapshot& before) {
+    if (now.version<config::Mirror>() == before.version<config::Mirror>()) return;
+    mirrors_->set_mirrors(now);
+    metadata_.teams->publish_blocks();  // Agents must learn that pull secrets now pass through.
+  });
   preheat_ = std::make_unique<preheat::Service>(preheat::Deps{
       .metadata = *metadata_.client,
       .settings = metadata_.settings,

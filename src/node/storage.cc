@@ -72,6 +72,10 @@ Result<void> Storage::open() {
 }
 
 Result<> Storage::open_catalog() {
+  endpoints = metadata_.policy->derive<remotes::Endpoints, config::NotifiedEndpoint, config::WebhookHost>(
+      remotes::Endpoints::from);
+  remotes_ = metadata_.policy->derive<remotes::Remotes, config::Remote>(
+      [last = remotes::Remotes()](const policy::Snapshot& now) mutable { return last = last.changed_to(now); });
   backend::Backends& backends = *external_.backends;
   const auto fetch_blob = [this](const Repository& repository, Digest digest) {
     return blobs->cache.restore(repository.str(), digest);
@@ -82,15 +86,14 @@ Result<> Storage::open_catalog() {
                                         runtime_.jobs_loop->executor(),
                                         config_.build_index.upstream_tag_ttl,
                                         std::bind_front(&Storage::ask_other_nodes, this)};
-  KR_TRY(catalog::Policy rules, policy());
+  KR_TRY(catalog::Policy rules, catalog_policy());
   catalog =
       std::make_unique<catalog::Catalog>(*metadata_.client, catalog::Bodies{manifest_reader(), registry_blobs.get()},
                                          std::move(rules), std::move(backend_access));
   registry_catalog = std::make_unique<proxy::RegistryCatalog>(*catalog);
   content = std::make_unique<content::Store>(metadata_.blocks, blobs->reader, *registry_catalog);
-  replication =
-      std::make_unique<remotes::Replication>(remotes::Lane::Options{}, *external_.remotes,
-                                             remotes::Content(*catalog, *content, *runtime_.pool), *external_.client);
+  replication = std::make_unique<remotes::Replication>(
+      remotes::Lane::Options{}, remotes_, remotes::Content(*catalog, *content, *runtime_.pool), *external_.client);
   missing_images_ = std::make_unique<remotes::MissingImages>(remotes::MissingImages::Options{}, *replication, *blobs,
                                                              runtime_.workers, *runtime_.jobs_loop);
   hub_importer = std::make_unique<hub::Importer>(
@@ -103,22 +106,22 @@ Result<> Storage::open_catalog() {
   return {};
 }
 
-Result<catalog::Policy> Storage::policy() {
+Result<catalog::Policy> Storage::catalog_policy() {
   catalog::Policy rules{.write_through = config_.build_index.write_through, .quotas = &metadata_.teams->quotas};
   if (config_.node.tags == registry::kTagsWithoutQuorum) rules.consistency = content::Consistency::kWithoutQuorum;
   KR_TRY(rules.sparse_indexes, matcher_of(config_.registry.sparse_indexes));
-  KR_TRY(tasks::Protection protection, tasks::Protection::make(config_.protect));
-  if (!protection.empty()) rules.protects = std::bind_front(&tasks::Protection::of, std::move(protection));
+  rules.protects = [protection = metadata_.policy->derive<tasks::Protection, config::ProtectRule>(
+                        tasks::Protection::from)](const Repository& repository, const std::optional<TagName>& tag) {
+    return protection()->of(repository, tag);
+  };
   rules.backing = std::bind_front(backing_of, std::cref(*external_.backends));
-  if (!external_.remotes->empty() || !external_.endpoints->empty()) {
-    rules.remotes = [this](const catalog::Change& change) {
-      std::vector<std::string> told = external_.remotes->of(change);
-      std::ranges::move(external_.endpoints->of(change), std::back_inserter(told));
-      return told;
-    };
-  }
-  if (!external_.remotes->empty())
-    rules.from_remotes = [this](catalog::MissingImages missing) { return missing_images_->get(std::move(missing)); };
+  rules.has_remotes = [this] { return !remotes_()->empty() || !endpoints()->empty(); };
+  rules.remotes = [this](const catalog::Change& change) {
+    std::vector<std::string> told = remotes_()->of(change);
+    std::ranges::move(endpoints()->of(change), std::back_inserter(told));
+    return told;
+  };
+  rules.from_remotes = [this](catalog::MissingImages missing) { return missing_images_->get(std::move(missing)); };
   rules.conflict = [this](const std::string& text) { external_.conflicts.add(text); };
   return rules;
 }

@@ -11,6 +11,7 @@
 #include "src/node/catalog/catalog.h"
 #include "src/node/catalog/import/importer.h"
 #include "src/node/metadata.h"
+#include "src/node/replication/endpoints.h"
 #include "src/node/replication/missing_images.h"
 #include "src/node/servers/proxy/cluster_blobs.h"
 #include "src/node/servers/proxy/registry_catalog.h"
@@ -42,12 +43,13 @@ class Storage {
   std::unique_ptr<hub::Importer> hub_importer;
   std::unique_ptr<tasks::MisplacedTags> misplaced_tags;
   std::unique_ptr<remotes::Replication> replication;
+  policy::Latest<remotes::Endpoints> endpoints;
 
  private:
   net::Task<std::string> read_manifest(Repository repository, Digest digest);
   net::Task<Digest> ask_other_nodes(QualifiedTag name);
   Result<> open_catalog();
-  Result<catalog::Policy> policy();
+  Result<catalog::Policy> catalog_policy();
   std::vector<std::string> nodes_before(const Digest& key) const;
   std::string owner_of_blobs() const;
 
@@ -56,6 +58,7 @@ class Storage {
   ExternalServices& external_;
   Metadata& metadata_;
   const config::NodeConfig& config_ = runtime_.config;
+  policy::Latest<remotes::Remotes> remotes_;
   std::unique_ptr<remotes::MissingImages> missing_images_;
 };
 

@@ -71,6 +71,25 @@ def test_the_chart_takes_the_usual_values():
     assert {("Ingress", ""), ("ResourceQuota", "")} <= set(made) and ("DaemonSet", "-cleanup") not in made
 
 
+def test_the_chart_applies_documents_after_the_nodes(tmp_path):
+    values = tmp_path / "values.yaml"
+    values.write_text(
+        "policy:\n  envFrom: [{secretRef: {name: secrets}}]\n  documents:\n"
+        '    - {name: team-a, tokens: {ci: {may: [push], on: [team-a/**], secret: "${CI_SECRET}"}}}\n'
+        "    - |\n      name: team-b\n      quotas: {team-b/**: 1GB}\n"
+    )
+    result = helm("template", "enabled=true", "--values", str(values))
+    assert result.returncode == 0, result.stdout
+    secret, job = (item for item in yaml.safe_load_all(result.stdout) if item and item["metadata"]["name"].endswith("-policy"))
+    assert list(yaml.load_all(secret["stringData"]["documents.yaml"], yaml.BaseLoader)) == [
+        {"name": "team-a", "tokens": {"ci": {"may": ["push"], "on": ["team-a/**"], "secret": "${CI_SECRET}"}}},
+        {"name": "team-b", "quotas": {"team-b/**": "1GB"}},
+    ]
+    (container,) = job["spec"]["template"]["spec"]["containers"]
+    assert container["args"][:2] == ["apply", "/policy/documents.yaml"] and container["envFrom"] == [{"secretRef": {"name": "secrets"}}]
+    assert "post-upgrade" in job["metadata"]["annotations"]["helm.sh/hook"] and ("Job", "-policy") not in resources("enabled=true")
+
+
 def test_nodes_need_workers_of_their_own_unless_that_is_turned_off():
     for values, kind in {"": "required", "node.antiAffinity=null": "required", "node.antiAffinity=preferred": "preferred"}.items():
         made = resources(values)

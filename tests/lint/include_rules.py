@@ -11,7 +11,7 @@ import tempfile
 
 # A directory includes only itself and what is on a lower level. The directories of src/node have levels among themselves.
 LEVELS = ["src/base", "src/core", "config", "src/net", "http", "storage src/api", "consensus src/p2p src/registry", "src/node src/agent", "tools", "bench", "tests"]
-NODE_LEVELS = ["metadata", "work peers", "blobs access", "catalog tracker", "upkeep", "replication migrations", "backup preheat teams", "health offline", "servers"]
+NODE_LEVELS = ["metadata", "work peers policy", "blobs access", "catalog tracker", "upkeep", "replication migrations", "backup preheat teams", "health offline", "servers"]
 # The CLI reaches a node and an agent only through these.
 ENTRY_POINTS = ("src/node/node.h", "src/node/offline/", "src/agent/agent.h", "src/agent/unpack/")
 

@@ -43,9 +43,9 @@ struct RevokeRightArguments : RightArguments {
 Outcome list_grants(const std::string& host) {
   const auto answer = AdminSession(host).call(api::kPermissions.list());
   if (!answer) return failure(answer.error(), "grant");
-  Rows rows{{"SUBJECT", "PERMISSIONS", "REPOSITORIES"}};
+  Rows rows{{"SUBJECT", "PERMISSIONS", "REPOSITORIES", "SOURCE"}};
   for (const auto& rule : answer->rules)
-    rows.push_back({rule.to, fmt::to_string(fmt::join(rule.may, ",")), pod_name(rule.repositories)});
+    rows.push_back({rule.to, fmt::to_string(fmt::join(rule.may, ",")), pod_name(rule.repositories), rule.source});
   return value_of(answer->rules, format_table(rows));
 }
 

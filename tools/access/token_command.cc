@@ -67,11 +67,12 @@ Outcome remove_token(const TokenArguments& arguments, const AdminSession& cluste
 
 Outcome list_tokens(const AdminSession& cluster) {
   KR_TRY(const auto list, cluster.call(api::kTeams.tokens()));
-  Rows rows{{"NAME", "PERMISSIONS", "REPOSITORIES", "CREATOR", "EXPIRES", "LAST USED"}};
+  Rows rows{{"NAME", "PERMISSIONS", "REPOSITORIES", "CREATOR", "EXPIRES", "LAST USED", "SOURCE"}};
   for (const access::Robot& one : list.tokens)
-    rows.push_back({one.name, fmt::to_string(fmt::join(one.may, ",")), join_pod_names(one.on, ","), one.creator,
+    rows.push_back({one.name + (one.disabled ? " (disabled)" : ""), fmt::to_string(fmt::join(one.may, ",")),
+                    join_pod_names(one.on, ","), one.creator,
                     to_rfc3339(one.expires) + (one.expires <= system_clock().wall() ? " (expired)" : ""),
-                    one.last_used.empty() ? "never" : one.last_used});
+                    one.last_used.empty() ? "never" : one.last_used, one.source});
   return cluster.document("tokens", list, format_table(rows));
 }
 

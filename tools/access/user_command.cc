@@ -138,10 +138,15 @@ Outcome list_groups(const AdminSession& cluster) {
   call.set("groups", "true");
   KR_TRY(const api::Directory directory, cluster.call(std::move(call)));
   std::map<std::string, std::vector<std::string>> members;
-  for (const auto& [who, groups] : directory.groups)
-    for (const std::string& group : groups) members[group.substr(group.find(':') + 1)].push_back(who);
-  Rows rows{{"GROUP", "MEMBERS"}};
-  for (const auto& [group, all] : members) rows.push_back({group, fmt::to_string(fmt::join(all, " "))});
+  std::map<std::pair<std::string, std::string>, std::vector<std::string>> by_source;
+  for (const auto& [who, groups, sources] : directory.groups)
+    for (std::size_t i = 0; i < groups.size(); ++i) {
+      const std::string group = groups[i].substr(groups[i].find(':') + 1);
+      members[group].push_back(who);
+      by_source[{group, i < sources.size() ? sources[i] : ""}].push_back(who);
+    }
+  Rows rows{{"GROUP", "MEMBERS", "SOURCE"}};
+  for (const auto& [key, all] : by_source) rows.push_back({key.first, fmt::to_string(fmt::join(all, " ")), key.second});
   return cluster.document("groups", GroupMembers{members}, format_table(rows));
 }
 
@@ -153,8 +158,10 @@ Outcome remove_user(const UserArguments& arguments) {
 Outcome list_users(const ListUsersArguments& arguments) {
   const auto answer = AdminSession(arguments.host).call(api::kPermissions.list());
   if (!answer) return failure(answer.error(), "user list");
-  Rows rows{{"USER", "GROUPS"}};
-  for (const auto& user : answer->users) rows.push_back({user.name, fmt::to_string(fmt::join(user.groups, " "))});
+  Rows rows{{"USER", "GROUPS", "SOURCE"}};
+  for (const auto& user : answer->users)
+    rows.push_back({user.name + (user.disabled ? " (disabled)" : ""),
+                    or_dash(fmt::to_string(fmt::join(user.groups, " "))), user.source});
   return value_of(answer->users, format_table(rows));
 }
 
@@ -207,7 +214,7 @@ Commands user_commands() {
                                           "Create a user, with a password of at least 8 characters from standard input",
                                           "Example:\n  kraken user add alice"),
       command<remove_user, UserArguments>("user remove", "Delete a user and revoke their permissions and certificates"),
-      command<list_users, ListUsersArguments>("user list", "List the users created with `kraken user add`"),
+      command<list_users, ListUsersArguments>("user list", "List the users that have a password"),
       command<change_password>("user password", "Change your own password to the one read from standard input",
                                "Example:\n  kraken user password"),
       command<disable_subject, SubjectArguments>("user disable",

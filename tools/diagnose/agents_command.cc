@@ -30,7 +30,6 @@ struct AgentsArguments {
 };
 
 std::string agent_table(const std::vector<admin::AgentStatus>& agents) {
-  const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : text; };
   Rows rows{{"AGENT", "ADDRESS", "STATE", "VERSION", "ZONE", "CACHE", "LAST REPORT", "PROBLEM"}};
   for (const admin::AgentStatus& agent : agents)
     rows.push_back({agent.name, agent.address, agent.state, or_dash(agent.version), or_dash(agent.zone),
@@ -61,7 +60,8 @@ std::string states_text(const admin::AgentCounts& states) {
   std::vector<std::string> parts;
   for (const std::string_view state : admin::agent_state::kAll)
     if (const auto found = states.find(std::string(state)); found != states.end() && found->second > 0)
-      parts.push_back(fmt::format("{} {}", found->second, state == admin::agent_state::kProblem ? "with a problem" : state));
+      parts.push_back(
+          fmt::format("{} {}", found->second, state == admin::agent_state::kProblem ? "with a problem" : state));
   return parts.empty() ? "none" : fmt::format("{}", fmt::join(parts, ", "));
 }
 

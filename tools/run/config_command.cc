@@ -74,11 +74,12 @@ struct SchemaArguments {
   std::string kind;
 
   void declare(Options& options) {
-    options.add("kind", kind, arg::choice("TEXT", "node,agent"), "Configuration type").required();
+    options.add("kind", kind, arg::choice("TEXT", "node,agent,policy"), "Configuration type").required();
   }
 };
 
 Outcome print_schema(const SchemaArguments& arguments) {
+  if (arguments.kind == "policy") return Value{config::document_schema()};
   return Value{arguments.kind == "agent" ? config::agent_schema() : config::node_schema()};
 }
 

@@ -257,6 +257,7 @@ Outcome run_node(const NodeArguments& arguments) {
     };
     const auto apply = [&](const config::Reloaded& reloaded) {
       log::change(level_of(running.log), format_of(running.log));
+      node->reload_policy(running);
       node->reload_agent_settings(running);
       if (reloaded.has_changed("origin.scheduler.") || reloaded.has_changed("access.") || reloaded.has_changed("p2p."))
         node->reload(running);

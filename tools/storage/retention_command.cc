@@ -118,7 +118,7 @@ Result<> check_new_rule(const api::Teams::Retention& rule, const AdminSession& c
   if (rule.replace) return {};
   KR_TRY(const auto stored, cluster.call(api::kTeams.retention_rules()));
   for (const tasks::StoredRetention& other : stored.rules)
-    if (other.repositories == rule.repositories && !other.deletes_like(wanted))
+    if (other.source != "node.yaml" && other.repositories == rule.repositories && !other.deletes_like(wanted))
       return fail(Code::kConflict, "{} has another rule, see `kraken retention ls`; pass --replace to change it",
                   rule.repositories);
   return {};
@@ -144,11 +144,12 @@ Outcome list_rules(const AdminSession& cluster) {
   const auto period = [](std::uint64_t seconds) {
     return seconds == 0 ? "-" : human_duration(static_cast<double>(seconds));
   };
-  Rows rows{{"REPOSITORIES", "TAGS", "NEWEST", "PUSHED WITHIN", "PULLED WITHIN", "UNTAGGED", "SET BY"}};
+  Rows rows{{"REPOSITORIES", "TAGS", "NEWEST", "PUSHED WITHIN", "PULLED WITHIN", "UNTAGGED", "SET BY", "SOURCE"}};
   for (const tasks::StoredRetention& rule : all.rules)
-    rows.push_back({pod_name(rule.repositories), rule.tags.empty() ? "-" : printable(rule.tags),
-                    rule.newest == 0 ? "-" : std::to_string(rule.newest), period(rule.pushed_within_s),
-                    period(rule.pulled_within_s), period(rule.untagged_s), rule.by});
+    for (const tasks::RetainedTags& one : rule.tags.empty() ? std::vector<tasks::RetainedTags>(1) : rule.all_tags())
+      rows.push_back({pod_name(rule.repositories), or_dash(printable(one.tags)),
+                      one.newest == 0 ? "-" : std::to_string(one.newest), period(one.pushed_within_s),
+                      period(one.pulled_within_s), period(rule.untagged_s), or_dash(rule.by), rule.source});
   return cluster.document("retention.ls", all, format_table(rows));
 }
 
@@ -164,7 +165,7 @@ Commands retention_commands() {
               "Example:\n  kraken retention set 'team-a/**' --tags 'pr-.*' --newest 20 --untagged 7d"),
           command<remove_rule, RuleArguments>("retention rm", "Remove a stored rule",
                                               "Example:\n  kraken retention rm 'team-a/**'"),
-          command<list_rules>("retention ls", "List the stored rules", "Example:\n  kraken retention ls")};
+          command<list_rules>("retention ls", "List the rules, with their sources", "Example:\n  kraken retention ls")};
 }
 
 }  // namespace kraken::tools

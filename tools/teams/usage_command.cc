@@ -66,6 +66,10 @@ std::string usage_table(const char* title, const std::vector<Usage>& all, bool h
                     cached_cell(one), std::to_string(one.upstream_requests),
                     fmt::format("{} ({})", one.uploads, size_cell(one.upload_bytes)),
                     fmt::format("{} ({})", one.pushes, size_cell(one.pushed_bytes))});
+  if (std::ranges::any_of(all, [](const Usage& one) { return !one.quota_source.empty(); })) {
+    rows.front().emplace_back("QUOTA'S SOURCE");
+    for (std::size_t i = 0; i < all.size(); ++i) rows[i + 1].push_back(or_dash(all[i].quota_source));
+  }
   for (auto& row : rows)
     if (!has_storage) row.erase(row.begin() + 1, row.end() - 2);
   return format_table(rows);

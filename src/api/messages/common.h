@@ -51,11 +51,11 @@ struct Tag : TagChange {
   std::string repository{}, tag{}, digest{};
   std::uint64_t revision = 0;
   std::string origin{};
-  Text last_pulled{};  // its image, by any name
+  Text last_pulled{};     // its image, by any name
   std::string blocked{};  // why the image, one of its platforms or a layer is refused
   void fields(this auto& s, auto each) {
-    KR_SPARSE(repository) KR_REQUIRED(tag, digest, revision) KR_ADDED(time, by, action, origin, last_pulled)
-    KR_SPARSE(blocked)
+    KR_SPARSE(repository)
+    KR_REQUIRED(tag, digest, revision) KR_ADDED(time, by, action, origin, last_pulled) KR_SPARSE(blocked)
   }
 };
 
@@ -138,17 +138,21 @@ struct Directory {
   struct User {
     std::string name{};
     Names groups{};
-    void fields(this auto& s, auto each) { KR_REQUIRED(name, groups) }
+    std::string source{};
+    bool disabled = false;
+    void fields(this auto& s, auto each) { KR_REQUIRED(name, groups) KR_SPARSE(source, disabled) }
   };
   struct Member {
     std::string who{};
     Names groups{};
-    void fields(this auto& s, auto each) { KR_REQUIRED(who, groups) }
+    Names sources{};  // of each of those memberships
+    void fields(this auto& s, auto each) { KR_REQUIRED(who, groups) KR_SPARSE(sources) }
   };
   struct Rule {
     std::string to{}, repositories{};
     Names may{};
-    void fields(this auto& s, auto each) { KR_REQUIRED(to, repositories, may) }
+    std::string source{};
+    void fields(this auto& s, auto each) { KR_REQUIRED(to, repositories, may) KR_SPARSE(source) }
   };
   std::vector<User> users{};
   std::vector<Member> groups{};

@@ -22,9 +22,14 @@ struct Robot {
   WallTime expires{};
   std::string last_used{};             // a day in UTC
   std::vector<RobotSecret> secrets{};  // the current one, then the one that it replaced
+  bool has_given_secret = false;       // from its document
+  // Only in listings:
+  std::string source{};
+  bool disabled = false;
 
   void fields(this auto& s, auto each) {
-    KR_REQUIRED(name, creator, may, on, ttl_s, expires, last_used) KR_SPARSE(secrets)
+    KR_REQUIRED(name, creator, may, on, ttl_s, expires, last_used)
+    KR_SPARSE(secrets, has_given_secret, source, disabled)
   }
 };
 

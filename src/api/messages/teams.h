@@ -85,12 +85,13 @@ struct Usage {
   std::uint64_t cached_bytes_at_least = 0;  // what has been counted so far, in place of `cached_bytes`
   // Of all repositories under the quota, also those that the report leaves out:
   std::optional<std::uint64_t> quota_used_bytes{};
+  std::string quota_source{};
   std::string refusal{};  // what their pushes are told
   void fields(this auto& s, auto each) {
     KR_REQUIRED(name, stored_bytes, manifests, unreferenced_bytes, uploads, upload_bytes, pushes, pushed_bytes,
                 upstream_requests)
     KR_SPARSE(subject, quota_bytes, unreferenced_limit_bytes, cached_manifests, untagged_bytes, cached_bytes)
-    KR_SPARSE(cached_bytes_at_least, quota_used_bytes, refusal)
+    KR_SPARSE(cached_bytes_at_least, quota_used_bytes, quota_source, refusal)
   }
   void add(const Usage& other);
 };

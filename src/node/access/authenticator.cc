@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "config/policy.h"
 #include "src/core/base64.h"
 #include "src/core/digest.h"
 #include "src/core/json_text.h"
@@ -82,13 +83,15 @@ net::Task<Caller> Authenticator::by_password(std::string login, Source source) {
 }
 
 std::optional<Caller> Authenticator::by_robot_secret(std::string_view secret) {
-  if (!secret.starts_with(Robots::kSecretPrefix)) return std::nullopt;
+  if (secret.size() < config::kTokenSecretMin || secret.size() > config::kTokenSecretMax) return std::nullopt;
   std::string hash = Digest::of(secret).hex();
   auto use = robots_.use(hash, system_clock().wall());
   if (use)
     return Caller{.subject = use->subject, .proof = "password", .robot_secret = std::move(hash), .until = use->until};
-  // A user's password may start alike.
-  if (secret.size() != Robots::kSecretPrefix.size() + hash.size()) return std::nullopt;
+  // Anything but a generated secret may be a user's password.
+  const bool is_generated =
+      secret.starts_with(Robots::kSecretPrefix) && secret.size() == Robots::kSecretPrefix.size() + hash.size();
+  if (!is_generated && use.error().code == Code::kNotFound) return std::nullopt;
   return rejected("password", use.error().detail);
 }
 

@@ -4,8 +4,8 @@
 #include <set>
 
 #include "src/api/teams.h"
-#include "src/node/access/directory.h"
 #include "src/node/metadata/client.h"
+#include "src/node/policy/rights_rows.h"
 
 namespace kraken::access {
 namespace {
@@ -43,7 +43,7 @@ net::Task<api::Names> await_rights(const peers::Nodes& nodes, FollowedRows rows)
   const MonotonicTime end = system_clock().monotonic() + kPatience;
   for (;;) {
     KR_CO_TRY(const auto rights, co_await rows.settings.list(metadata::kRightsPrefix));  // others may change them too
-    const admin::RightsState wanted{Directory::of(rights).state()};
+    const admin::RightsState wanted{policy::checksum_of(rights)};
     KR_CO_TRY(const auto responses,
               co_await nodes.call_all(api::kPermissions.node_state(), confirm_here(rows, wanted), to_those_behind));
     for (std::size_t i = 0; i < responses.values.size(); ++i)

@@ -127,7 +127,6 @@ Result<> Gate::take(const config::Access& access) {
 
 void Gate::share(Directory directory) {
   const std::scoped_lock changing(changing_);
-  if (directory.state() == directory_.state()) return;
   log::info("access.shared", "rules={} users={}", directory.rules().size(), directory.users().size());
   directory_ = std::move(directory);
   certificates_->trust().set_revocations(directory_.revocations());
@@ -159,8 +158,8 @@ net::Task<> Gate::store_first_rules(metadata::Settings settings) const {
 }
 
 Result<Gate::Policy> Gate::make_policy(const config::Access& access) const {
-  auto all = access.rules;
-  if (all.empty() && first_rules_ && !directory_.has_only_rules()) all = *first_rules_;
+  std::vector<config::AccessRule> all;
+  if (access.rules.empty() && first_rules_ && !directory_.has_only_rules()) all = *first_rules_;
   all.insert(all.end(), directory_.rules().begin(), directory_.rules().end());
   KR_TRY(Rules rules, Rules::make(std::move(all), directory_.groups(), access.issuers));
   rules.own_rules_of = std::bind_front(&Robots::rules_of, &authenticator_.robots());
@@ -168,7 +167,7 @@ Result<Gate::Policy> Gate::make_policy(const config::Access& access) const {
 }
 
 void Gate::publish(Policy policy) {
-  authenticator_.passwords().set(file_.with(directory_.users()));
+  authenticator_.passwords().set(directory_.users(file_));
   auto next = std::make_shared<const Policy>(std::move(policy));
   const std::scoped_lock lock(mutex_);
   policy_.swap(next);
@@ -189,7 +188,7 @@ void Gate::refresh() {
   const std::string before = std::exchange(file_error_, users ? "" : users.error().detail);
   if (users) {
     file_ = *std::move(users);
-    authenticator_.passwords().set(file_.with(directory_.users()));
+    authenticator_.passwords().set(directory_.users(file_));
   } else if (file_error_ != before) {
     log::error("access.not_read", "what=\"keeping the previous users\" error=\"{}\"", file_error_);
   }
@@ -209,6 +208,16 @@ net::Task<void> Gate::refresh_all(net::FilePool& pool) {
 bool Gate::is_in_users_file(const std::string& user) const {
   const std::scoped_lock changing(changing_);
   return !file_.hash_of(user).empty();
+}
+
+std::vector<std::string> Gate::users_of_file() const {
+  const std::scoped_lock changing(changing_);
+  return file_.names();
+}
+
+bool Gate::is_disabled(const std::string& subject) const {
+  const std::scoped_lock lock(mutex_);
+  return disabled_.contains(subject);
 }
 
 Explanation Gate::explain(const std::string& subject, Verb verb, const std::string& repository) const {

@@ -78,9 +78,9 @@ class Gate {
   /// first request.
   std::function<bool(std::string_view repository)> needs_pull_secret = [](std::string_view) { return false; };
 
-  /// Applies the configuration. An error changes nothing. Blocks.
+  /// Applies the configuration, except its rules, which come through `share`. An error changes nothing. Blocks.
   Result<> take(const config::Access& access);
-  /// Applies the users, permissions and revocations that are stored in the cluster.
+  /// Applies the users, permissions and revocations of the policy.
   void share(Directory directory);
   /// The rules that the cluster starts with, which apply until they are stored. Precedes `share`. A configuration with
   /// rules of its own ends them for good.
@@ -96,6 +96,8 @@ class Gate {
   /// Directory::state of what was shared; "" before that.
   std::string shared_state() const { return policy()->shared_state; }
   bool is_in_users_file(const std::string& user) const;
+  std::vector<std::string> users_of_file() const;
+  bool is_disabled(const std::string& subject) const;
   Explanation explain(const std::string& subject, http::Verb verb, const std::string& repository) const;
 
  private:

@@ -7,6 +7,7 @@
 #include "src/net/identity.h"
 #include "src/node/access/agent_names.h"
 #include "src/node/metadata/settings.h"
+#include "src/node/policy/rights_rows.h"
 
 namespace kraken::access {
 namespace {
@@ -31,7 +32,7 @@ bool can_exist(std::string_view subject, const std::vector<config::Issuer>& issu
   if (subject.starts_with(kRobotPrefix)) return TagName::parse(name).has_value();
   if (subject.starts_with(kAgentKind)) return net::is_identity_word(name);
   if (!subject.starts_with(kGroupKind)) return subject == kAnyone;
-  const bool can_be_created = Directory::member(name, "user:any").has_value();
+  const bool can_be_created = policy::member_row(name, "user:any").has_value();
   return can_be_created || name == "users" || name == "agents" ||
          std::ranges::any_of(issuers, [](const config::Issuer& issuer) { return !issuer.groups.empty(); });
 }
@@ -43,7 +44,7 @@ net::Task<bool> is_on_record(SubjectRecords records, const std::vector<metadata:
   if (subject.starts_with(kNodeKind))
     co_return std::ranges::count(records.nodes.members(), name, &peers::Member::label) > 0;
   const bool is_named =
-      std::ranges::any_of(rights, [&](const auto& row) { return Directory::is_about(row.name, subject); });
+      std::ranges::any_of(rights, [&](const auto& row) { return policy::is_about(row.name, subject); });
   if (records.gate.has_issuer(subject)) co_return is_named;  // a pattern among its rules would match any name
   if (subject.starts_with(kRobotPrefix)) co_return records.gate.knows(subject);
   // A rule for a name that no certificate can have proves nothing: an issuer's user may have been meant there too.

@@ -19,10 +19,18 @@ std::string rotate_secret(Robot& robot, WallTime now, Duration overlap) {
   return secret;
 }
 
+std::string how_to_renew(const Robot& robot) {
+  if (robot.has_given_secret) return "apply its document with a new secret";
+  return "renew it with `kraken token rotate " + robot.name + "`";
+}
+
 void Robots::set(const std::string& name, std::optional<Robot> robot) {
   const std::scoped_lock lock(mutex_);
   if (const auto old = by_name_.extract(name))
-    for (const RobotSecret& secret : old.mapped().robot.secrets) names_by_hash_.erase(secret.hash);
+    for (const RobotSecret& secret : old.mapped().robot.secrets)
+      // A document may have given the secret to another token.
+      if (const auto found = names_by_hash_.find(secret.hash); found != names_by_hash_.end() && found->second == name)
+        names_by_hash_.erase(found);
   if (!robot) return;
   for (const RobotSecret& secret : robot->secrets) names_by_hash_[secret.hash] = name;
   const config::AccessRule rule{robot->on, {std::string(kRobotPrefix) + robot->name}, robot->may};
@@ -38,8 +46,7 @@ Result<Robots::Use> Robots::use(const std::string& hash, WallTime now) {
   const auto secret = std::ranges::find(robot.secrets, hash, &RobotSecret::hash);
   if (secret->until <= now)
     return fail(Code::kDenied, "this secret of token {} expired at {}; {}", robot.name, to_rfc3339(secret->until),
-                secret == robot.secrets.begin() ? "renew it with `kraken token rotate " + robot.name + "`"
-                                                : "use the one that replaced it");
+                secret == robot.secrets.begin() ? how_to_renew(robot) : "use the one that replaced it");
   if (std::string day = to_rfc3339(now).substr(0, 10); day > robot.last_used) uses_[robot.name] = std::move(day);
   return Use{std::string(kRobotPrefix) + robot.name, secret->until};
 }
@@ -57,7 +64,7 @@ std::vector<Robots::Expiry> Robots::in_use(WallTime now) const {
     const Robot& robot = entry.robot;
     if (robot.expires <= now || robot.last_used < since) continue;
     const Duration notice = std::min<Duration>(std::chrono::days(14), std::chrono::seconds(robot.ttl_s) / 3);
-    found.push_back({robot.expires, name, robot.expires - now <= notice});
+    found.push_back({robot.expires, name, robot.expires - now <= notice, how_to_renew(robot)});
   }
   std::ranges::sort(found);
   return found;
@@ -73,14 +80,6 @@ std::shared_ptr<const Rules> Robots::rules_of(std::string_view subject) const {
 std::map<std::string, std::string> Robots::take_uses() {
   const std::scoped_lock lock(mutex_);
   return std::exchange(uses_, {});
-}
-
-std::vector<std::string> Robots::expired_before(WallTime time) const {
-  const std::scoped_lock lock(mutex_);
-  std::vector<std::string> names;
-  for (const auto& [name, entry] : by_name_)
-    if (entry.robot.expires < time) names.push_back(name);
-  return names;
 }
 
 std::size_t Robots::size() const {

@@ -12,6 +12,9 @@ namespace kraken::access {
 /// Restarts the robot's lifetime and returns a new secret. The previous one stays valid for `overlap` at most.
 std::string rotate_secret(Robot& robot, WallTime now, Duration overlap);
 
+/// Continues a sentence about its expiry.
+std::string how_to_renew(const Robot& robot);
+
 class Robots {
  public:
   static constexpr std::string_view kSecretPrefix = "krobot_";
@@ -29,11 +32,11 @@ class Robots {
   std::shared_ptr<const Rules> rules_of(std::string_view subject) const;
   /// The names and days of the uses that their robots do not record yet.
   std::map<std::string, std::string> take_uses();
-  std::vector<std::string> expired_before(WallTime time) const;
   struct Expiry {
     WallTime at;
     std::string name;
     bool is_near;  // within two weeks, and in the last third of its lifetime
+    std::string remedy;
     friend auto operator<=>(const Expiry&, const Expiry&) = default;
   };
   /// The valid tokens that were used in the last 30 days, the next to expire first.

@@ -1,13 +1,13 @@
 #include "src/node/backup/permissions.h"
 
-#include "src/node/access/directory.h"
 #include "src/node/metadata/settings.h"
 #include "src/node/migrations/migrations.h"
+#include "src/node/policy/kind.h"
+#include "src/node/policy/rights_rows.h"
 
 namespace kraken::backup {
 namespace {
 
-using access::Directory;
 using metadata::kOnlyRules, metadata::kUsers;
 using Value = std::optional<std::string>;
 
@@ -20,16 +20,18 @@ Value value_in(const Settings& settings, const std::string& name) {
   return found == settings.end() ? Value() : found->second;
 }
 
+bool is_documented(const Value& row) { return row && !policy::RowText::parse(*row).source.document.empty(); }
+
 /// A three-way merge of each permission.
 Value merged_rule(const Value& base, const Value& saved, const Value& own) {
   const auto has = [](const Value& rule, const std::string& permission) {
-    return std::ranges::count(Directory::may_of(rule.value_or("")), permission) > 0;
+    return std::ranges::count(policy::may_of(rule.value_or("")), permission) > 0;
   };
-  std::vector<std::string> may = Directory::may_of(saved.value_or(""));
+  std::vector<std::string> may = policy::may_of(saved.value_or(""));
   std::erase_if(may, [&](const std::string& one) { return has(base, one) && !has(own, one); });
-  for (const std::string& one : Directory::may_of(own.value_or("")))
+  for (const std::string& one : policy::may_of(own.value_or("")))
     if (!has(base, one) && !has(saved, one)) may.push_back(one);
-  return may.empty() ? Value() : Directory::text_of(may);
+  return may.empty() ? Value() : policy::text_of(may);
 }
 
 struct SettingsWriter {
@@ -42,18 +44,35 @@ struct SettingsWriter {
     if (only_adds || kOnlyRules.has(name)) return own ? own : after;
     if (metadata::kRevokedNames.has(name)) return std::max(own, after);  // the later time
     if (is_revocation(name)) return own ? own : after;
-    if (metadata::kRules.has(name)) return merged_rule(before, after, own);
+    if (metadata::kRules.has(name) && std::ranges::none_of(std::array{before, after, own}, is_documented))
+      return merged_rule(before, after, own);
     return own == before ? after : own;
+  }
+
+  /// Names an entry whose secret the backup left out, unless this cluster has it.
+  net::Task<> report_missing_secret(std::string name, std::string text) {
+    const std::size_t index = policy::kind_index_of(name);
+    if (index == policy::kKindCount) co_return Result<>();
+    const policy::Kind& kind = *policy::kinds()[index];
+    const policy::Entry entry = policy::read_entry(kind, name, text, "");
+    if (entry.problem.empty() || !entry.is_readable()) co_return Result<>();
+    KR_CO_TRY(const auto secrets, co_await job.metadata.settings().get(metadata::kSecrets.of(name)));
+    if (policy::read_entry(kind, name, text, secrets.text).problem.empty()) co_return Result<>();
+    const std::string &document = entry.source.document, title = kind.title(entry.value);
+    co_return co_await job.emit("apply", fmt::format("apply document {} again: {} needs its secret", document, title),
+                                {{"document", document}, {"entry", title}});
   }
 
   net::Task<> write(const std::string& name) {
     bool is_added = false;
+    Value result;
     KR_CO_CHECK(co_await job.metadata.settings().update_text(name, [&](Value& own) {
-      Value next = merged(name, own);
+      Value next = result = merged(name, own);
       is_added = next && !own;
       if (!job.request.dry_run) own = std::move(next);
       return Result<>();
     }));
+    if (is_documented(result)) KR_CO_CHECK(co_await report_missing_secret(name, *result));
     if (is_added && metadata::kRobots.has(name)) {  // it may have been removed because it had leaked
       const std::string token = metadata::kRobots.rest_of(name);
       co_return co_await job.emit("token", "robot token: " + token, {{"token", token}});
@@ -97,13 +116,13 @@ bool has_permissions(const Settings& settings) {
 
 void add_unstored_rules(const Set& set, Settings& saved) {
   if (set.has_access_control && !set.has_configured_rules && !saved.contains(kOnlyRules.of()))
-    saved.merge(access::settings_of_rules(migrations::default_rules()));
+    saved.merge(policy::rows_of(migrations::default_rules()));
 }
 
 net::Task<Settings> read_first_rules(Job& job) {
   Settings stored;
   // They include those of a new cluster.
-  for (const auto& [name, permissions] : access::settings_of_rules(migrations::default_rules())) {
+  for (const auto& [name, permissions] : policy::rows_of(migrations::default_rules())) {
     KR_CO_TRY(const auto own, co_await job.metadata.settings().get(name));
     if (own.text == permissions) stored.emplace(name, permissions);
   }

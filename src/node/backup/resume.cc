@@ -55,7 +55,8 @@ class Reconciliation {
     job_.progress = {.phase = "comparing with remote " + name};
     for (std::optional<remotes::Place> place(std::in_place); place;) {
       KR_CO_TRY(auto page, co_await job_.cluster.comparison.next(name, *place, writes_));
-      const bool has_versions = !job_.cluster.replication.remote(name)->cluster().empty();
+      const auto remote = job_.cluster.replication.remote(name);
+      const bool has_versions = remote != nullptr && !remote->cluster().empty();
       for (const remotes::Difference& one : page.differences) {
         if (one.there.empty()) {
           ++missing;
@@ -97,7 +98,7 @@ class Reconciliation {
     const remotes::Replication& replication = job_.cluster.replication;
     for (const std::string& name : job_.cluster.catalog.remotes_of(
              {.repository = value.repository, .reference = value.reference(), .is_delete = true})) {
-      const remotes::Remote* const remote = replication.remote(name);
+      const auto remote = replication.remote(name);
       if (writes_ && remote != nullptr && !remote->cluster().empty())
         KR_CO_CHECK(co_await replication.add_task(name, value, revision));
     }

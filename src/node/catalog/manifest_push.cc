@@ -240,7 +240,7 @@ net::Task<Gathered> gather(Catalog& catalog, const ManifestPush& push) {
   KR_CO_TRY(below.reached, co_await reach(catalog, push));
   if (below.reached.missing.empty()) co_return below;
   if (catalog.allows_sparse_indexes(push.repository)) co_return below;
-  if (!policy.from_remotes || !push.from.empty() || push.is_load) co_return below;
+  if (!policy.from_remotes || !policy.has_remotes() || !push.from.empty() || push.is_load) co_return below;
 
   MissingImages missing{.repository = push.repository, .references = {}, .manifests = {}};
   for (const TagName& tag : push.tags) missing.references.push_back(tag.str());

@@ -83,6 +83,8 @@ struct Policy {
   QuotaPort* quotas = nullptr;
   /// Names the remotes and webhooks that hear of a change.
   std::function<std::vector<std::string>(const Change&)> remotes = {};
+  /// Whether `remotes` can name any at present.
+  std::function<bool()> has_remotes = [] { return true; };
   /// Fetches the images from other clusters. It returns why some cannot be had, or an empty text if all came or nobody
   /// was asked. kUnavailable: they may exist, and the push must be repeated.
   std::function<net::Task<std::string>(MissingImages)> from_remotes = {};

@@ -121,7 +121,7 @@ net::Task<state::Outcome> propose_deletion(Catalog& catalog, Delete command, std
                                            RequestInfo request = {}) {
   metadata::Client& client = catalog.metadata();
   command.change = client.tag_change(TagAction::kDelete, request);
-  if (!catalog.policy().remotes) return client.propose(command);
+  if (!catalog.policy().remotes || !catalog.policy().has_remotes()) return client.propose(command);
   constexpr bool kIsTag = std::same_as<Delete, state::DeleteTag>;
   // Only the entry knows which tags go with a manifest. So every remote gets a task, which decides when it runs.
   const bool is_for_all = !kIsTag || metadata::names_subject(reference);

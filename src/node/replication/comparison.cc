@@ -48,7 +48,7 @@ net::Task<ComparedPage> Comparison::next(std::string remote, Place place, bool a
 }
 
 net::Task<ComparedPage> Comparison::look(std::string remote, Place place, bool adds_tasks) {
-  if (replication_.target(remote) == nullptr) co_return fail(Code::kNotFound, "remote {} is not configured", remote);
+  KR_CO_TRY(const auto lane, replication_.lane(remote));
   const auto& shards = content_.metadata().shards();
   ComparedPage page;
   if (place.shard >= shards.count()) co_return page;
@@ -58,7 +58,7 @@ net::Task<ComparedPage> Comparison::look(std::string remote, Place place, bool a
   std::vector<net::Task<std::optional<Difference>>> compared;
   for (Candidate& candidate : candidates) {
     const Value& value = candidate.value;
-    if (!value.subject && !replication_.remote(remote)->matches(value.repository, value.reference())) continue;
+    if (!value.subject && !lane->remote().matches(value.repository, value.reference())) continue;
     compared.push_back(compare(remote, std::move(candidate), adds_tasks));
   }
   page.compared += compared.size();
@@ -92,11 +92,11 @@ net::Task<std::vector<Comparison::Candidate>> Comparison::tags(std::string remot
     value.subject = metadata::subject_of(named.tag.str());
     found.push_back({.value = std::move(value), .revision = named.row.revision});
   }
-  const auto wanted = std::ranges::count_if(found, [&](const Candidate& one) {
-    return replication_.remote(remote)->matches(repository, one.value.reference());
-  });
+  KR_CO_TRY(const auto lane, replication_.lane(remote));
+  const auto wanted = std::ranges::count_if(
+      found, [&](const Candidate& one) { return lane->remote().matches(repository, one.value.reference()); });
   if (wanted > 1 && wanted == std::ssize(page.tags)) {  // after an error, the tags are compared one by one
-    const auto there = co_await replication_.target(remote)->tags_checksum(repository, place.tag, page.tags.size());
+    const auto there = co_await lane->target().tags_checksum(repository, place.tag, page.tags.size());
     if (there && *there == metadata::checksum_of(page.tags)) result.compared = std::exchange(found, {}).size();
   }
   place.is_in_repository = page.more && !page.tags.empty();
@@ -125,9 +125,10 @@ net::Task<std::vector<Comparison::Candidate>> Comparison::untagged(metadata::Sha
 
 net::Task<std::optional<Difference>> Comparison::compare(std::string remote, Candidate candidate,
                                                          bool adds_task) const {
-  Target& target = *replication_.target(remote);
+  KR_CO_TRY(const auto lane, replication_.lane(remote));
+  Target& target = lane->target();
   const Value& value = candidate.value;
-  const Remote& to = *replication_.remote(remote);
+  const Remote& to = lane->remote();
   KR_CO_TRY(const bool goes_there, co_await replication_.may_go(value, to));
   if (!goes_there) co_return std::nullopt;
   if (value.subject && !to.matches(value.repository, value.reference())) {

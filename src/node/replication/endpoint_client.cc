@@ -1,6 +1,8 @@
 #include "src/node/replication/endpoint_client.h"
 
+#include "http/url.h"
 #include "src/base/log.h"
+#include "src/base/metrics.h"
 #include "src/net/deadline.h"
 #include "src/net/tls.h"
 #include "storage/backend/http_service.h"
@@ -16,31 +18,30 @@ metrics::Counter* count_of(const Endpoint& endpoint, const char* result) {
 
 }  // namespace
 
-EndpointClient::EndpointClient(const Endpoint& endpoint, http::Client& client, Duration retry)
-    : endpoint_(&endpoint),
-      client_(&client),
-      retry_(retry),
-      told_(count_of(endpoint, "told")),
-      again_(count_of(endpoint, "again")),
-      dropped_(count_of(endpoint, "dropped")) {}
+void add_counters(const Endpoint& endpoint) {
+  for (const char* result : {"told", "again", "dropped"}) count_of(endpoint, result);
+}
 
-Result<EndpointClient> EndpointClient::make(const Endpoint& endpoint, http::Client& client, Duration retry) {
-  EndpointClient made(endpoint, client, retry);
-  KR_TRY(made.url_, http::parse_url(endpoint.settings.url));
-  return made;
+void count_dropped(const Endpoint& endpoint) { count_of(endpoint, "dropped")->add(); }
+
+void EndpointClient::follow(EndpointPtr endpoint) {
+  if (*endpoint != *endpoint_) *this = EndpointClient(std::move(endpoint), *client_, retry_);
 }
 
 net::Task<void> EndpointClient::send(std::span<const Event> events, Sender sender) {
-  if (url_.scheme == "https" && tls_ == nullptr) {  // here, so that a missing file is reported and retried
+  if (!endpoint_->problem.empty()) co_return fail(Code::kUnavailable, "{}", endpoint_->problem);
+  const auto url = http::parse_url(endpoint_->settings.url);
+  if (!url) co_return fail(Code::kInvalidArgument, "its URL is invalid");  // The parser's error would repeat a secret.
+  if (url->scheme == "https" && tls_ == nullptr) {  // here, so that a missing file is reported and retried
     KR_CO_TRY(auto clients, backend::tls_clients(endpoint_->settings.tls, {}));
     tls_ = std::move(clients.own);
   }
   http::ClientRequest request;
   request.method = http::Method::kPost;
-  request.host = url_.host;
-  request.port = url_.port;
+  request.host = url->host;
+  request.port = url->port;
   request.tls = tls_;
-  request.target = url_.target;
+  request.target = url->target;
   request.headers.set("Content-Type", std::string(kEventsMediaType));
   for (const auto& [name, value] : endpoint_->settings.headers) request.headers.set(name, value);
   request.body = envelope_of(events, sender);
@@ -53,7 +54,7 @@ net::Task<void> EndpointClient::send(std::span<const Event> events, Sender sende
     co_return fail(Code::kDenied, "the server returned HTTP {}", answer.status);
   if (std::exchange(failures_, 0) > 0)
     log::info("notifications.endpoint_works", "endpoint={}", endpoint_->settings.name);
-  told_->add(static_cast<double>(events.size()));
+  count_of(*endpoint_, "told")->add(static_cast<double>(events.size()));
   co_return Result<>();
 }
 
@@ -61,7 +62,7 @@ Duration EndpointClient::failed(const Error& error) {
   if (failures_++ == 0)
     log::warn("notifications.endpoint_fails", "endpoint={} error=\"{}\" what=\"undelivered events stay queued\"",
               endpoint_->settings.name, error.detail);
-  again_->add();
+  count_of(*endpoint_, "again")->add();
   return failures_ < endpoint_->settings.threshold ? retry_ : endpoint_->settings.backoff;
 }
 

@@ -29,24 +29,24 @@ metrics::Counter& failures_of(const std::string& remote, Code code) {
 
 }  // namespace
 
-Lane::Lane(Options options, const Remote& remote, const Content& content, http::Client& client,
+Lane::Lane(Options options, std::shared_ptr<const Remote> remote, const Content& content, http::Client& client,
            backend::Registry::Options server)
     : options_(options),
-      remote_(remote),
+      owned_(std::move(remote)),
       server_(client, content.files(), std::move(server)),
       bytes_(metrics::counter("kraken_replication_sent_bytes_total", "Blob bytes replicated to a remote",
-                              {{"remote", remote.name()}})),
+                              {{"remote", remote_.name()}})),
       values_(metrics::counter("kraken_replication_sent_total", "Tags and manifests replicated to a remote",
-                               {{"remote", remote.name()}})),
-      waiting_(remote.name()),
+                               {{"remote", remote_.name()}})),
+      waiting_(remote_.name()),
       places_(options.running_max, options.queued_max) {
-  failures_of(remote.name(), Code::kUnavailable);  // served from the start
-  if (remote.settings().type == "stock") {
-    auto made = std::make_unique<StockTarget>(remote, server_, client, content, bytes_);
+  failures_of(remote_.name(), Code::kUnavailable);  // served from the start
+  if (remote_.settings().type == "stock") {
+    auto made = std::make_unique<StockTarget>(remote_, server_, client, content, bytes_);
     stock_ = made.get();
     target_ = std::move(made);
   } else {
-    target_ = std::make_unique<RegistryTarget>(remote, server_, content, bytes_);
+    target_ = std::make_unique<RegistryTarget>(remote_, server_, content, bytes_);
   }
 }
 

@@ -25,7 +25,7 @@ class Lane {
     Duration value_backoff_max = std::chrono::minutes(5);  // of a value that it does not take
     Duration kept_backoff = std::chrono::hours(1);         // where it keeps an old value instead
   };
-  Lane(Options options, const Remote& remote, const Content& content, http::Client& client,
+  Lane(Options options, std::shared_ptr<const Remote> remote, const Content& content, http::Client& client,
        backend::Registry::Options server);
   Lane(const Lane&) = delete;
   Lane& operator=(const Lane&) = delete;
@@ -48,7 +48,8 @@ class Lane {
   void works();
 
   const Options options_;
-  const Remote& remote_;
+  const std::shared_ptr<const Remote> owned_;
+  const Remote& remote_ = *owned_;
   Server server_;
   metrics::Counter& bytes_;
   metrics::Counter& values_;

@@ -41,10 +41,10 @@ net::Task<std::string> MissingImages::get(catalog::MissingImages missing) {
 net::Task<std::string> MissingImages::get_here(catalog::MissingImages missing) {
   std::vector<std::string> remotes = replication_.names();
   std::erase_if(remotes, [&](const std::string& name) {
-    const Remote& remote = *replication_.remote(name);
-    return std::ranges::none_of(missing.references, [&](const std::string& reference) {
-      return remote.matches(missing.repository, reference);
-    });
+    const auto remote = replication_.remote(name);
+    return remote == nullptr || std::ranges::none_of(missing.references, [&](const std::string& reference) {
+             return remote->matches(missing.repository, reference);
+           });
   });
   if (remotes.empty()) co_return std::string();
   if (missing.manifests.size() > options_.asked_max)
@@ -125,7 +125,8 @@ net::Task<void> MissingImages::ask(std::shared_ptr<Search> search, std::string r
 }
 
 net::Task<MissingImages::Image> MissingImages::read(std::string remote, Repository repository, DigestName name) {
-  KR_CO_TRY(auto download, co_await replication_.target(remote)->open(repository, name, 0));
+  KR_CO_TRY(const auto lane, replication_.lane(remote));
+  KR_CO_TRY(auto download, co_await lane->target().open(repository, name, 0));
   KR_CO_TRY(std::string text, co_await backend::read_small(std::move(download), kManifestBytesMax));
   const DigestName given = name.is_sha512() ? DigestName::sha512_of(text) : DigestName(Digest::of(text));
   if (given != name)
@@ -160,10 +161,9 @@ net::Task<void> MissingImages::take_blob(std::string remote, Repository reposito
     const auto mounted = co_await blobs_.placement.mount(repository, *digest, std::nullopt);
     if (is_here && mounted && *mounted) co_return Result<>();
   }
-  const auto body =
-      std::make_shared<blobs::Resumed>([target = replication_.target(remote), repository, name](std::uint64_t offset) {
-        return target->open(repository, name, offset);
-      });
+  KR_CO_TRY(const auto lane, replication_.lane(remote));
+  const auto body = std::make_shared<blobs::Resumed>(
+      [lane, repository, name](std::uint64_t offset) { return lane->target().open(repository, name, offset); });
   // As a client would push it.
   blobs::UploadHints hints{.digest = name.sha256(), .bytes = bytes, .repository = repository};
   hints.sha512 = name.is_sha512();

@@ -11,6 +11,7 @@
 #include "http/client.h"
 #include "src/net/loop.h"
 #include "src/node/metadata/client.h"
+#include "src/node/policy/latest.h"
 #include "src/node/replication/endpoints.h"
 #include "src/node/replication/event.h"
 #include "src/node/work/leadership.h"
@@ -25,7 +26,7 @@ class Notifier {
     Duration retry = std::chrono::seconds(1);           // after a failure, until there are `threshold` in a row
     Duration keep = std::chrono::hours(24 * 7);
   };
-  Notifier(Options options, const Endpoints& endpoints, metadata::Client& metadata, http::Client& client,
+  Notifier(Options options, policy::Latest<Endpoints> endpoints, metadata::Client& metadata, http::Client& client,
            jobs::Leadership& leadership, net::Workers& workers, net::Loop& loop);
   ~Notifier();
   Notifier(const Notifier&) = delete;

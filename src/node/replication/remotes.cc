@@ -6,7 +6,8 @@
 
 namespace kraken::remotes {
 
-Remote::Remote(const config::Remote& settings) : settings_(settings) {
+Remote::Remote(const config::Remote& settings, std::string problem)
+    : settings_(settings), problem_(std::move(problem)) {
   for (const std::string& pattern : settings_.match)
     match_.push_back(std::make_unique<re2::RE2>(pattern, re2::RE2::Quiet));
 }
@@ -28,9 +29,17 @@ void Remote::learn_cluster(std::string id) const {
   cluster_ = std::move(id);
 }
 
-Remotes::Remotes(const config::NodeConfig& config) {
-  for (const auto* list : {&config.remotes, &config.build_index.remotes})
-    for (const config::Remote& remote : *list) all_.push_back(std::make_unique<const Remote>(remote));
+Remotes Remotes::changed_to(const policy::Snapshot& snapshot) const {
+  Remotes next;
+  for (const policy::EntryPtr& entry : snapshot.all<config::Remote>()) {
+    const auto& settings = entry->as<config::Remote>();
+    if (next.find(settings.name) != nullptr) continue;  // The file has one of that name too.
+    const auto same = std::ranges::find_if(all_, [&](const auto& remote) {
+      return remote->settings() == settings && remote->problem() == entry->problem;
+    });
+    next.all_.push_back(same != all_.end() ? *same : std::make_shared<const Remote>(settings, entry->problem));
+  }
+  return next;
 }
 
 const Remote* Remotes::find(std::string_view name) const {

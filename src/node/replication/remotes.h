@@ -1,5 +1,5 @@
 #pragma once
-// The other clusters and registries of the configuration, and what goes to which of them. Threads: any; constant but
+// The other clusters and registries of the policy, and what goes to which of them. Threads: any; constant but
 // for the ids of clusters, which are learned when they answer.
 
 #include <memory>
@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
-#include "config/config.h"
 #include "src/node/catalog/policy.h"
 #include "src/node/metadata/client.h"
+#include "src/node/policy/snapshot.h"
 
 namespace re2 {
 class RE2;
@@ -20,13 +20,15 @@ namespace kraken::remotes {
 
 class Remote {
  public:
-  explicit Remote(const config::Remote& settings);
+  explicit Remote(const config::Remote& settings, std::string problem = {});
   ~Remote();
   Remote(const Remote&) = delete;
   Remote& operator=(const Remote&) = delete;
 
   const config::Remote& settings() const { return settings_; }
   const std::string& name() const { return settings_.name; }
+  /// Why it cannot be used, or empty. Its tasks wait meanwhile.
+  const std::string& problem() const { return problem_; }
   /// `reference`: a tag or a digest.
   bool matches(const Repository& repository, std::string_view reference) const;
   /// The id of the cluster that answers there; "" while it is not known, and for a registry.
@@ -35,6 +37,7 @@ class Remote {
 
  private:
   const config::Remote settings_;
+  const std::string problem_;
   std::vector<std::unique_ptr<re2::RE2>> match_;
   mutable std::mutex mutex_;
   mutable std::string cluster_;  // by mutex_
@@ -42,17 +45,18 @@ class Remote {
 
 class Remotes {
  public:
-  explicit Remotes(const config::NodeConfig& config);
+  /// Those of the snapshot. The result shares the remotes that are the same here.
+  Remotes changed_to(const policy::Snapshot& snapshot) const;
 
   bool empty() const { return all_.empty(); }
-  const std::vector<std::unique_ptr<const Remote>>& all() const { return all_; }
+  const std::vector<std::shared_ptr<const Remote>>& all() const { return all_; }
   const Remote* find(std::string_view name) const;
   /// Names of those that have to hear of it. What has a subject is a task for all: whether the subject is there is seen
   /// when it runs.
   std::vector<std::string> of(const catalog::Change& change) const;
 
  private:
-  std::vector<std::unique_ptr<const Remote>> all_;
+  std::vector<std::shared_ptr<const Remote>> all_;
 };
 
 }  // namespace kraken::remotes

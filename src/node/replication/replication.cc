@@ -22,47 +22,69 @@ MonotonicTime now() { return system_clock().monotonic(); }
 
 }  // namespace
 
-Replication::Replication(Lane::Options options, const Remotes& remotes, Content content, http::Client& client)
-    : options_(options), content_(content) {
+Replication::Replication(Lane::Options options, policy::Latest<Remotes> remotes, Content content, http::Client& client)
+    : options_(options), content_(content), remotes_(std::move(remotes)), client_(client) {
   catalog::conflicts();
-  for (const auto& remote : remotes.all()) {
-    auto server = backend::registry_options(remote->settings().server);
-    if (!server) {
-      log::error("replication.remote_not_used", "remote={} error=\"{}\"", remote->name(), server.error().detail);
-      unusable_.emplace(remote->name(), server.error().detail);
-      continue;
-    }
-    server->actions = "pull,push";
-    server->plaintext = remote->settings().plaintext;
-    server->dial_timeout = std::chrono::seconds(5);
-    server->elsewhere.allowed = config::HostList::parse(remote->settings().allow_redirect).value_or(config::HostList());
-    lanes_.push_back(std::make_unique<Lane>(options_, *remote, content_, client, *std::move(server)));
-  }
 }
 
 Replication::~Replication() = default;
 
+Result<std::shared_ptr<Lane>> Replication::open_lane(std::shared_ptr<const Remote> remote) const {
+  if (!remote->problem().empty()) return fail(Code::kUnavailable, "{}", remote->problem());
+  KR_TRY(auto server, backend::registry_options(remote->settings().server));
+  server.actions = "pull,push";
+  server.plaintext = remote->settings().plaintext;
+  server.dial_timeout = std::chrono::seconds(5);
+  server.elsewhere.allowed = config::HostList::parse(remote->settings().allow_redirect).value_or(config::HostList());
+  return std::make_shared<Lane>(options_, std::move(remote), content_, client_, std::move(server));
+}
+
+std::shared_ptr<const Replication::Lanes> Replication::lanes() const {
+  const std::scoped_lock lock(mutex_);
+  Lanes next{.of = remotes_()};
+  if (next.of == lanes_->of) return lanes_;
+  for (const auto& remote : next.of->all()) {
+    const auto old = std::ranges::find(lanes_->all, remote.get(), [](const auto& lane) { return &lane->remote(); });
+    if (auto lane = old != lanes_->all.end() ? *old : open_lane(remote)) {
+      next.all.push_back(*std::move(lane));
+    } else {
+      log::error("replication.remote_not_used", "remote={} error=\"{}\"", remote->name(), lane.error().detail);
+      next.unusable.emplace(remote->name(), lane.error().detail);
+    }
+  }
+  if (executor_ != nullptr) executor_->set_running_max(TaskKind::kReplicateTag, running_max(next));
+  return lanes_ = std::make_shared<const Lanes>(std::move(next));
+}
+
+std::uint32_t Replication::running_max(const Lanes& lanes) const {
+  return 1 + static_cast<std::uint32_t>(lanes.all.size()) * (options_.running_max + options_.queued_max);
+}
+
 void Replication::add_to(tasks::Executor& executor) {
-  const auto lanes = static_cast<std::uint32_t>(lanes_.size());
-  executor.add(TaskKind::kReplicateTag, 1 + lanes * (options_.running_max + options_.queued_max),
-               [this](tasks::Due due) { return run(std::move(due)); });
+  executor.add(TaskKind::kReplicateTag, running_max(*lanes()), [this](tasks::Due due) { return run(std::move(due)); });
   executor.add(TaskKind::kForgetVersion, 1, [this](tasks::Due due) { return forget(std::move(due)); });
+  const std::scoped_lock lock(mutex_);
+  executor_ = &executor;
 }
 
 std::vector<std::string> Replication::names() const {
+  const auto current = lanes();
   std::vector<std::string> names;
-  for (const auto& lane : lanes_) names.push_back(lane->remote().name());
+  for (const auto& lane : current->all) names.push_back(lane->remote().name());
   return names;
 }
 
-const Remote* Replication::remote(const std::string& name) const {
-  const Lane* const lane = lane_of(name);
-  return lane == nullptr ? nullptr : &lane->remote();
+std::shared_ptr<const Remote> Replication::remote(const std::string& name) const {
+  const auto found = lane(name);
+  return found ? std::shared_ptr<const Remote>(*found, &(*found)->remote()) : nullptr;
 }
 
-Target* Replication::target(const std::string& name) const {
-  const Lane* const lane = lane_of(name);
-  return lane == nullptr ? nullptr : &lane->target();
+Result<std::shared_ptr<Lane>> Replication::lane(const std::string& name) const {
+  const auto current = lanes();
+  const auto found =
+      std::ranges::find_if(current->all, [&](const auto& lane) { return lane->remote().name() == name; });
+  if (found == current->all.end()) return fail(Code::kNotFound, "remote {} is not configured", name);
+  return *found;
 }
 
 net::Task<void> Replication::add_task(std::string remote, Value value, std::uint64_t revision) const {
@@ -83,7 +105,8 @@ net::Task<void> Replication::add_task(std::string remote, Value value, std::uint
 net::Task<void> Replication::send_again(QualifiedTag tag) const {
   KR_CO_TRY(const auto found, co_await content_.metadata().tags.get(tag.repository, tag.tag));
   if (!found.row) co_return fail(Code::kNotFound, "tag {} not found", tag.str());
-  for (const auto& lane : lanes_) {
+  const auto current = lanes();
+  for (const auto& lane : current->all) {
     if (!lane->remote().matches(tag.repository, tag.tag.str())) continue;
     Value value{
         .repository = tag.repository, .tag = tag.tag, .manifest = found.row->digest, .version = {}, .subject = {}};
@@ -94,7 +117,8 @@ net::Task<void> Replication::send_again(QualifiedTag tag) const {
 
 net::Task<void> Replication::send_blob(std::string name, Digest digest, std::string origin) const {
   KR_CO_TRY(const auto asked, net::parse_host_port(origin));
-  for (const auto& lane : lanes_) {
+  const auto current = lanes();
+  for (const auto& lane : current->all) {
     if (lane->stock() == nullptr) continue;
     KR_CO_TRY(const bool is_sent, co_await lane->stock()->send_blob(name, digest, asked));
     if (is_sent) co_return Result<>();
@@ -104,13 +128,9 @@ net::Task<void> Replication::send_blob(std::string name, Digest digest, std::str
 
 std::vector<RemoteState> Replication::states() const {
   std::vector<RemoteState> states;
-  for (const auto& lane : lanes_) states.push_back(lane->waiting().state());
+  const auto current = lanes();
+  for (const auto& lane : current->all) states.push_back(lane->waiting().state());
   return states;
-}
-
-Lane* Replication::lane_of(const std::string& remote) const {
-  const auto found = std::ranges::find_if(lanes_, [&](const auto& lane) { return lane->remote().name() == remote; });
-  return found == lanes_.end() ? nullptr : found->get();
 }
 
 net::Task<void> Replication::finish(const tasks::Due& due) const {
@@ -188,10 +208,12 @@ net::Task<bool> Replication::may_go(Value value, const Remote& remote) const {
 
 net::Task<Replication::Again> Replication::run(tasks::Due due) {
   const auto& row = due.task.row;
-  Lane* const lane = lane_of(row.target);
-  if (lane == nullptr) {
-    if (const auto why = unusable_.find(row.target); why != unusable_.end())
-      co_return fail(Code::kUnavailable, "remote {} could not be set up: {}; fix it and restart the node", row.target,
+  const std::shared_ptr<Lane> way = lane(row.target).value_or(nullptr);
+  if (way == nullptr) {
+    const auto current = lanes();
+    if (const auto why = current->unusable.find(row.target); why != current->unusable.end())
+      co_return fail(Code::kUnavailable,
+                     "remote {} could not be set up: {}; fix it, and reload the node or apply it again", row.target,
                      why->second);
     KR_CO_TRY(const MonotonicTime began, co_await since(due));
     if (now() - began < kUnknownKeep) co_return kUnknownLooked;
@@ -199,14 +221,14 @@ net::Task<Replication::Again> Replication::run(tasks::Due due) {
     co_return std::nullopt;
   }
   const std::string task = fmt::format("{}/{}", due.shard.value(), due.task.key.id());
-  Waiting& waiting = lane->waiting();
+  Waiting& waiting = way->waiting();
   if (!waiting.has(task)) {
     const std::string name = row.tag.str().empty() ? "@" + row.manifest.str() : ":" + row.tag.str();
     KR_CO_TRY(const MonotonicTime began, co_await since(due));
     waiting.add(task, row.repository.str() + name, began);
   }
   waiting.postponed(task, MonotonicTime::max());  // it is at it now
-  auto again = co_await send(*lane, due, task);
+  auto again = co_await send(*way, due, task);
   if (again && !*again) {
     waiting.done(task);
   } else {

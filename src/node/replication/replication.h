@@ -7,9 +7,11 @@
 
 #include <map>
 #include <memory>
+#include <mutex>
 #include <vector>
 
 #include "http/client.h"
+#include "src/node/policy/latest.h"
 #include "src/node/replication/content.h"
 #include "src/node/replication/lane.h"
 #include "src/node/replication/remotes.h"
@@ -20,7 +22,7 @@ namespace kraken::remotes {
 class Replication {
  public:
   /// A remote that cannot be used is logged, and its tasks stay.
-  Replication(Lane::Options options, const Remotes& remotes, Content content, http::Client& client);
+  Replication(Lane::Options options, policy::Latest<Remotes> remotes, Content content, http::Client& client);
   ~Replication();
   Replication(const Replication&) = delete;
   Replication& operator=(const Replication&) = delete;
@@ -30,10 +32,10 @@ class Replication {
   /// Of each remote. Any thread, as all below.
   std::vector<RemoteState> states() const;
   std::vector<std::string> names() const;
-  /// Null: there is none of this name, or it cannot be used.
-  const Remote* remote(const std::string& name) const;
-  /// To be used on the executor's loop alone.
-  Target* target(const std::string& name) const;
+  /// Null: there is none of this name, or it cannot be used. It stays usable after the remote has changed.
+  std::shared_ptr<const Remote> remote(const std::string& name) const;
+  /// kNotFound instead of null. Its target is to be used on the executor's loop alone.
+  Result<std::shared_ptr<Lane>> lane(const std::string& name) const;
   /// Whether the value may be spoken of there: it matches, or it is attached to something, and the repository has tags
   /// that match. A remote hears nothing of other repositories, not even their names.
   net::Task<bool> may_go(Value value, const Remote& remote) const;
@@ -48,7 +50,16 @@ class Replication {
  private:
   using Again = std::optional<Duration>;
 
-  Lane* lane_of(const std::string& remote) const;
+  struct Lanes {
+    std::shared_ptr<const Remotes> of = {};
+    std::vector<std::shared_ptr<Lane>> all = {};
+    std::map<std::string, std::string> unusable = {};  // why, by remote
+  };
+
+  /// Those of the remotes that the policy has now.
+  std::shared_ptr<const Lanes> lanes() const;
+  Result<std::shared_ptr<Lane>> open_lane(std::shared_ptr<const Remote> remote) const;
+  std::uint32_t running_max(const Lanes& lanes) const;
   net::Task<Again> run(tasks::Due due);
   /// `task`: as `waiting` knows it.
   net::Task<Again> send(Lane& lane, tasks::Due due, std::string task);
@@ -62,8 +73,11 @@ class Replication {
 
   const Lane::Options options_;
   const Content content_;
-  std::vector<std::unique_ptr<Lane>> lanes_;
-  std::map<std::string, std::string> unusable_;  // why, by remote
+  const policy::Latest<Remotes> remotes_;
+  http::Client& client_;
+  mutable std::mutex mutex_;  // guards the rest
+  mutable std::shared_ptr<const Lanes> lanes_ = std::make_shared<const Lanes>();
+  tasks::Executor* executor_ = nullptr;
 };
 
 }  // namespace kraken::remotes

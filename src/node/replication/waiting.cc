@@ -23,6 +23,11 @@ Waiting::Waiting(std::string remote)
                          "Tags and manifests waiting for replication to a remote, in the shards that this node leads",
                          {{"remote", remote_}})) {}
 
+Waiting::~Waiting() {
+  lag_.set(0);
+  count_.set(0);
+}
+
 void Waiting::add(const std::string& task, std::string name, MonotonicTime since) {
   const std::scoped_lock lock(mutex_);
   if (entries_.size() >= kEntriesMax && !entries_.contains(task)) return;

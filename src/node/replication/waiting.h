@@ -31,6 +31,10 @@ inline constexpr std::size_t kLateShown = 10;
 class Waiting {
  public:
   explicit Waiting(std::string remote);
+  /// Nothing waits for a remote that was removed.
+  ~Waiting();
+  Waiting(const Waiting&) = delete;
+  Waiting& operator=(const Waiting&) = delete;
 
   /// The task is to run, or waits for another one. `since`: of its value.
   void add(const std::string& task, std::string name, MonotonicTime since);

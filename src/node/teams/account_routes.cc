@@ -2,8 +2,11 @@
 
 #include "config/values.h"
 #include "http/request_info.h"
+#include "src/node/access/author.h"
 #include "src/node/access/known_subjects.h"
 #include "src/node/metadata/settings.h"
+#include "src/node/policy/commands.h"
+#include "src/node/policy/rights_rows.h"
 #include "src/node/teams/routes.h"
 
 namespace kraken::teams {
@@ -13,7 +16,6 @@ using namespace std::chrono_literals;
 using access::Robot;
 using http::RequestHead;
 
-constexpr std::size_t kRobotsMax = 100'000;
 constexpr std::chrono::days kLifetimeMax{3650};
 
 Result<> require_authentication(const Context& context) {
@@ -52,24 +54,19 @@ Result<Applied> renew(Robot& robot, const RequestHead& head, const api::Teams::R
 
 net::Task<Applied> create_token(Context& context, const RequestHead& head, api::Teams::Robot request) {
   KR_CO_CHECK(require_authentication(context));
-  Robot robot{.creator = head.subject.name.empty() ? "node" : head.subject.name,
-              .may = access::Directory::may_of(request.may),
-              .on = access::Directory::may_of(request.on),
-              .ttl_s = std::chrono::days(90) / 1s};
-  KR_CO_TRY(robot.name, robot_name(request.name));
-  KR_CO_CHECK(config::check(config::AccessRule{robot.on, {"anyone"}, robot.may}));
+  const policy::Author author = access::author_of(context.service.deps.gate, head);
+  Robot wanted{
+      .may = policy::may_of(request.may), .on = policy::may_of(request.on), .ttl_s = std::chrono::days(90) / 1s};
+  KR_CO_TRY(wanted.name, robot_name(request.name));
+  KR_CO_CHECK(config::check(config::AccessRule{wanted.on, {"anyone"}, wanted.may}));
+  policy::Value value = std::move(wanted);
+  const policy::Kind& kind = policy::kind_of(value);
+  KR_CO_CHECK(policy::check_new(value, author));
+  KR_CO_CHECK(kind.complete(value, nullptr, author));
+  auto& robot = std::get<Robot>(value);
   KR_CO_TRY(Applied applied, renew(robot, head, request));
-  if (std::ranges::count(robot.may, "admin") > 0)
-    co_return fail(Code::kInvalidArgument, "a token cannot have admin, with which it could renew itself");
-  for (const std::string& pattern :
-       context.service.deps.gate->patterns_granted_to(std::string(access::kRobotPrefix) + robot.name))
-    if (!may(head, http::Verb::kAdmin, pattern))
-      co_return fail(Code::kAlreadyExists,
-                     "robot:{} already has permissions on repositories that you do not administer; choose another "
-                     "name, or have them revoked and granted again once the token exists",
-                     robot.name);
-  if (context.service.deps.gate->robots().size() >= kRobotsMax)
-    co_return fail(Code::kTooLarge, "the cluster has {} tokens; remove some", kRobotsMax);
+  if (context.service.deps.gate->robots().size() >= kind.facts.count_max)
+    co_return fail(Code::kTooLarge, "the cluster has {} tokens; remove some", kind.facts.count_max);
   KR_CO_TRY(const auto written, co_await context.metadata.settings().put(metadata::kRobots.of(robot.name), robot, 0));
   if (!written)
     co_return fail(Code::kAlreadyExists, "token {} exists; choose another name, or use `kraken token rotate`",
@@ -80,28 +77,37 @@ net::Task<Applied> create_token(Context& context, const RequestHead& head, api::
 net::Task<Applied> rotate_token(Context& context, const RequestHead& head, api::Teams::Robot request) {
   KR_CO_TRY(const std::string name, robot_name(request.name));
   Applied applied;
-  KR_CO_CHECK(co_await context.service.change_robot(name, [&](std::optional<Robot>& robot) -> Result<> {
+  const auto rotate = [&](std::optional<Robot>& robot, const policy::Source& source) -> Result<> {
+    const std::uint64_t ttl_s = robot->ttl_s;
     KR_TRY(applied, renew(*robot, head, request));
-    return {};
-  }));
+    // The next apply would undo either.
+    return robot->has_given_secret || robot->ttl_s != ttl_s ? policy::check_not_documented(source) : Result<>();
+  };
+  KR_CO_CHECK(co_await context.service.change_robot(name, rotate));
   co_return co_await await_nodes(context, metadata::kRobots.of(name), std::move(applied));
 }
 
 net::Task<Applied> remove_token(Context& context, const RequestHead& head, api::Teams::Robot request) {
   KR_CO_TRY(const std::string name, robot_name(request.name));
-  const auto removed = co_await context.service.change_robot(
-      name, [&](std::optional<Robot>& robot) { return check_owner(head, *std::exchange(robot, std::nullopt)); });
+  const auto remove = [&](std::optional<Robot>& robot, const policy::Source& source) -> Result<> {
+    KR_CHECK(check_owner(head, *std::exchange(robot, std::nullopt)));
+    return policy::check_not_documented(source);
+  };
+  const auto removed = co_await context.service.change_robot(name, remove);
   if (!removed && removed.error().code != Code::kNotFound) co_return std::unexpected(removed.error());
   co_return co_await await_nodes(context, metadata::kRobots.of(name),
                                  {.warning = removed ? "" : "there was no token " + name + "; nothing was removed"});
 }
 
 net::Task<RobotList> list_tokens(Context& context, const RequestHead& head) {
-  KR_CO_TRY(const auto rows, co_await context.metadata.settings().list(metadata::kRobots.prefix));
+  KR_CO_TRY(const auto snapshot, co_await context.service.deps.policy.current({metadata::kRobots.of()}));
+  const access::Gate* const gate = context.service.deps.gate;
   RobotList list;
-  for (const auto& one : rows) {
-    KR_CO_TRY(Robot robot, metadata::kRobots.value_of(one));
+  for (const policy::EntryPtr& entry : snapshot->all<Robot>()) {
+    Robot robot = entry->as<Robot>();
     robot.secrets.clear();
+    robot.source = entry->source.str();
+    robot.disabled = gate != nullptr && gate->is_disabled(std::string(access::kRobotPrefix) + robot.name);
     if (check_owner(head, robot)) list.tokens.push_back(std::move(robot));
   }
   co_return list;

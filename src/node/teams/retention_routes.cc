@@ -6,8 +6,8 @@
 #include "src/api/messages/retention.h"
 #include "src/core/repository_pattern.h"
 #include "src/node/metadata/settings.h"
+#include "src/node/policy/commands.h"
 #include "src/node/teams/routes.h"
-#include "src/node/upkeep/retention_rules.h"
 
 namespace kraken::teams {
 namespace {
@@ -15,7 +15,6 @@ namespace {
 using http::RequestHead;
 using metadata::kRetentionRules;
 
-constexpr std::size_t kRetentionRulesMax = 10'000;
 constexpr std::uint64_t kNewestMax = 1'000'000;
 
 Result<std::uint64_t> seconds_of(const std::string& text, const char* name) {
@@ -41,38 +40,57 @@ Result<tasks::StoredRetention> rule_of(const RequestHead& head, const api::Teams
   if (keeps_tags && rule.tags.empty())
     return fail(Code::kInvalidArgument, "say which tags the rule may delete; `--tags '.*'` stands for all");
   if (keeps_tags) KR_CHECK(config::check_tag_expression(rule.tags));
-  KR_CHECK(tasks::RetentionRules::make({rule.rule()}));
   return rule;
+}
+
+/// A wider rule decides on the tags that the stored one is about to let go, but only after the usual delay.
+net::Task<> begin_review(Context& context, std::string pattern) {
+  if (context.metadata.is_upgrade_finished())
+    KR_CO_CHECK(co_await context.metadata.settings().put_text(metadata::kReviews.of(pattern),
+                                                              policy::review_text(system_clock().wall())));
+  co_return Result<>();
 }
 
 net::Task<Applied> set_retention(Context& context, const RequestHead& head, api::Teams::Retention request) {
   KR_CO_CHECK(RepositoryPattern::parse(request.repositories));
   KR_CO_CHECK(http::check_admin(head, request.repositories));
   const auto row = kRetentionRules.of(request.repositories);
-  if (head.method == http::Method::kDelete)
+  KR_CO_TRY(const auto snapshot, co_await context.service.deps.policy.current({row}));
+  const policy::Table& table = snapshot->table<policy::Retention>();
+  const policy::EntryPtr old = table.find(row);
+  if (old) KR_CO_CHECK(policy::check_not_documented(old->source));
+  if (head.method == http::Method::kDelete) {
+    if (old) KR_CO_CHECK(co_await begin_review(context, request.repositories));
     co_return co_await remove_row(context, row, request.repositories + " had no stored retention rule");
+  }
   KR_CO_TRY(const auto rule, rule_of(head, request));
-  const auto rules = context.service.deps.settings.below(kRetentionRules.prefix);
-  if (rules.size() >= kRetentionRulesMax && std::ranges::count(rules, row, &metadata::Setting::name) == 0)
-    co_return fail(Code::kTooLarge, "the cluster has {} retention rules; remove some", kRetentionRulesMax);
-  const auto change = [&](std::optional<tasks::StoredRetention>& stored) -> Result<> {
-    if (stored && stored->deletes_like(rule)) return {};  // setting it again does not put it off
-    if (stored && !request.replace)
+  if (const std::size_t most = policy::kind_of(policy::Retention()).facts.count_max;
+      !old && table.stored.size() >= most)
+    co_return fail(Code::kTooLarge, "the cluster has {} retention rules; remove some", most);
+  const auto is_same = [&rule](const std::string& text) {
+    const auto stored = parse_message<tasks::StoredRetention>(text);
+    return stored && stored->deletes_like(rule);
+  };
+  if (old && request.replace && !is_same(old->text)) KR_CO_CHECK(co_await begin_review(context, request.repositories));
+  const auto change = [&](std::optional<std::string>& text) -> Result<> {
+    if (text && is_same(*text)) return {};  // setting it again does not put it off
+    if (text && !request.replace)
       return fail(Code::kConflict, "{} has another rule, see `kraken retention ls`; pass --replace to change it",
                   request.repositories);
-    stored = rule;
+    text = message_text(rule);
     return {};
   };
-  KR_CO_CHECK(co_await context.metadata.settings().update(row, change));
+  KR_CO_CHECK(co_await policy::edit_row(context.metadata.settings(), row, change));
   co_return co_await await_nodes(context, row);
 }
 
 net::Task<tasks::StoredRetentions> list_retention(Context& context, const RequestHead& head) {
-  KR_CO_TRY(const auto rows, co_await context.metadata.settings().list(kRetentionRules.prefix));
+  KR_CO_TRY(const auto snapshot, co_await context.service.deps.policy.current({kRetentionRules.of()}));
   tasks::StoredRetentions all;
-  for (const metadata::Setting& row : rows) {
-    KR_CO_TRY(auto rule, kRetentionRules.value_of(row));
-    if (http::check_admin(head, rule.repositories)) all.rules.push_back(std::move(rule));
+  for (const policy::EntryPtr& entry : snapshot->all<policy::Retention>()) {
+    const auto& [rule, by, at] = entry->as<policy::Retention>();
+    if (!http::check_admin(head, rule.repositories.front())) continue;
+    all.rules.emplace_back(tasks::StoredRetention::of(rule, by, at)).source = entry->source.str();
   }
   co_return all;
 }

@@ -3,6 +3,7 @@
 #include "src/node/access/await_settings.h"
 #include "src/node/metadata/aliases.h"
 #include "src/node/metadata/settings.h"
+#include "src/node/policy/commands.h"
 
 namespace kraken::teams {
 namespace {
@@ -28,9 +29,8 @@ net::Task<Applied> await_nodes(Context& context, std::string prefix, Applied app
 }
 
 net::Task<Applied> remove_row(Context& context, std::string name, std::string warning) {
-  KR_CO_TRY(const auto before, co_await context.metadata.settings().get(name));
-  KR_CO_CHECK(co_await context.metadata.settings().erase(name));
-  co_return co_await await_nodes(context, name, {.warning = before.exists() ? "" : warning});
+  KR_CO_TRY(const bool has_existed, co_await policy::erase_row(context.metadata.settings(), name));
+  co_return co_await await_nodes(context, name, {.warning = has_existed ? "" : warning});
 }
 
 void add_routes(http::Router& router, Context& context) {

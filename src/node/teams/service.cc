@@ -7,19 +7,27 @@
 #include "src/base/log.h"
 #include "src/net/deadline.h"
 #include "src/node/metadata/settings.h"
+#include "src/node/policy/commands.h"
+#include "src/node/policy/rights_rows.h"
 #include "src/node/teams/stored.h"
 
 namespace kraken::teams {
 
 using namespace std::chrono_literals;
 using metadata::kBlocks, metadata::kDisabledSubjects, metadata::kLoginsEnded, metadata::kPolicyPrefix,
-    metadata::kQuotas, metadata::kRobots;
+    metadata::kRobots;
 
 namespace {
 
 std::optional<WallTime> logins_end(const metadata::Setting& row) {
   const auto unix_ms = kLoginsEnded.value_of(row);
   return unix_ms ? std::optional(WallTime(std::chrono::milliseconds(*unix_ms + 1))) : std::nullopt;
+}
+
+/// The rows below kPolicyPrefix that are no part of a policy::Snapshot.
+std::vector<std::string> own_prefixes() {
+  return {kBlocks.of(), kDisabledSubjects.of(), kLoginsEnded.of(), metadata::kCachedFrom.of(),
+          metadata::kHadTeams.of()};
 }
 
 }  // namespace
@@ -34,11 +42,13 @@ Service::Service(Deps dependencies, const kv::View& store) : deps(std::move(depe
     deps.backends->secrets().borrow = std::bind_front(&OtherNodes::lent_secrets, &deps.other_nodes);
   publish_blocks();
   // A damaged store is repaired from the other nodes, and read then.
-  std::ignore = deps.settings.load(store, kPolicyPrefix, std::bind_front(&Service::apply, this));
+  for (const std::string& prefix : own_prefixes())
+    std::ignore = deps.settings.load(store, prefix, std::bind_front(&Service::apply, this));
+  deps.policy.subscribe(std::bind_front(&Service::enforce, this));
 }
 
 void Service::add_workers(net::WorkerScope& scope) {
-  scope.add(deps.settings.follow(deps.metadata.settings(), kPolicyPrefix, std::bind_front(&Service::apply, this)));
+  scope.add(deps.settings.follow_all(deps.metadata.settings(), own_prefixes(), std::bind_front(&Service::apply, this)));
   scope.add({.name = "teams.upkeep",
              .step = [this] { return keep_up(); },
              .every = 5s,
@@ -46,14 +56,10 @@ void Service::add_workers(net::WorkerScope& scope) {
 }
 
 void Service::apply(const std::vector<metadata::Setting>& changes) {
-  bool has_quotas = false, has_blocks = false;
+  bool has_blocks = false;
   for (const metadata::Setting& row : changes) {
     const std::string name = row.name.substr(row.name.find('/', kPolicyPrefix.size()) + 1);
-    if (kQuotas.has(row.name)) {
-      has_quotas = true;
-      limits_.erase(name);
-      if (const auto bytes = kQuotas.value_of(row)) limits_[name] = *bytes;
-    } else if (kBlocks.has(row.name)) {
+    if (kBlocks.has(row.name)) {
       has_blocks = true;
       const std::scoped_lock lock(mutex_);
       blocks_.erase(name);
@@ -67,13 +73,25 @@ void Service::apply(const std::vector<metadata::Setting>& changes) {
       deps.gate->end_logins(name, logins_end(row));
     } else if (deps.gate != nullptr && kDisabledSubjects.has(row.name)) {
       deps.gate->set_disabled(name, row.exists());
-    } else if (deps.gate != nullptr && kRobots.has(row.name)) {
-      const auto robot = kRobots.value_of(row);
-      deps.gate->robots().set(name, robot ? std::optional(*robot) : std::nullopt);
     }
   }
-  if (has_quotas) quotas.set(limits_);
   if (has_blocks) publish_blocks();
+}
+
+void Service::enforce(const policy::Snapshot& now, const policy::Snapshot& before) {
+  using access::Robot;
+  if (now.version<config::Quota>() != before.version<config::Quota>()) {
+    Quotas::Limits limits;
+    for (const policy::EntryPtr& entry : now.all<config::Quota>())
+      limits[entry->as<config::Quota>().repositories] = entry->as<config::Quota>().bytes;
+    quotas.set(limits);
+  }
+  if (deps.gate == nullptr) return;
+  for (const policy::EntryPtr& entry : before.table<Robot>().changed_from(now.table<Robot>()))
+    if (!now.table<Robot>().find(entry->row)) deps.gate->robots().set(kRobots.rest_of(entry->row), std::nullopt);
+  for (const policy::EntryPtr& entry : now.table<Robot>().changed_from(before.table<Robot>()))
+    deps.gate->robots().set(kRobots.rest_of(entry->row),
+                            entry->is_readable() ? std::optional(entry->as<Robot>()) : std::nullopt);
 }
 
 void Service::publish_blocks() {
@@ -110,30 +128,28 @@ std::vector<std::string> Service::notes() const {
   auto tokens = deps.gate->robots().in_use(system_clock().wall());
   std::erase_if(tokens, std::not_fn(&access::Robots::Expiry::is_near));
   for (const auto& token : tokens | std::views::take(kNamedMax))
-    notes.push_back(fmt::format("token {0} is in use and expires at {1}; renew it with `kraken token rotate {0}`",
-                                token.name, to_rfc3339(token.at)));
+    notes.push_back(
+        fmt::format("token {} is in use and expires at {}; {}", token.name, to_rfc3339(token.at), token.remedy));
   if (tokens.size() > kNamedMax)
     notes.push_back(fmt::format("{} more tokens in use expire soon; see `kraken token ls`", tokens.size() - kNamedMax));
   return notes;
 }
 
-net::Task<> Service::change_robot(std::string name, metadata::Settings::Change<access::Robot> change) const {
+net::Task<> Service::change_robot(std::string name, RobotChange change) const {
   bool is_removed = false;
-  KR_CO_CHECK(co_await deps.metadata.settings().update(kRobots.of(name), [&](std::optional<access::Robot>& robot) {
-    const Result<> changed =
-        robot ? change(robot) : fail(Code::kNotFound, "token {} not found; see `kraken token ls`", name);
+  const auto edit = [&](std::optional<std::string>& text) -> Result<> {
+    if (!text) return fail(Code::kNotFound, "token {} not found; see `kraken token ls`", name);
+    policy::RowText row = policy::RowText::parse(*text);
+    KR_TRY(std::optional robot, parse_message<access::Robot>(row.text));
+    KR_CHECK(change(robot, row.source));
     is_removed = !robot;
-    return changed;
-  }));
-  if (is_removed) KR_CO_CHECK(co_await forget_permissions(std::string(access::kRobotPrefix) + name));
-  co_return Result<>();
-}
-
-/// A later token of that name must not get them.
-net::Task<> Service::forget_permissions(std::string subject) const {
-  KR_CO_TRY(const auto rows, co_await deps.metadata.settings().list(metadata::kRightsPrefix));
-  for (const metadata::Setting& row : rows)
-    if (access::Directory::is_about(row.name, subject)) KR_CO_CHECK(co_await deps.metadata.settings().erase(row.name));
+    if (robot) row.text = message_text(*robot);
+    text = robot ? std::optional(row.str()) : std::nullopt;
+    return {};
+  };
+  KR_CO_CHECK(co_await deps.metadata.settings().update_text(kRobots.of(name), edit));
+  if (is_removed)
+    KR_CO_CHECK(co_await policy::forget_subject(deps.metadata.settings(), std::string(access::kRobotPrefix) + name));
   co_return Result<>();
 }
 
@@ -163,13 +179,20 @@ net::Task<> Service::tidy() {
       KR_CO_CHECK(co_await deps.metadata.settings().erase(row.name, row.revision));
   const WallTime limit = system_clock().wall() - kExpiredKept;
   auto uses = deps.gate->robots().take_uses();
-  for (const std::string& name : deps.gate->robots().expired_before(limit)) uses.emplace(name, "");
+  // A document's token stays, or the next apply would start its lifetime again.
+  const auto is_over = [limit](const access::Robot& robot, const policy::Source& source) {
+    return robot.expires < limit && source.document.empty();
+  };
+  const auto snapshot = deps.policy.snapshot();
+  for (const policy::EntryPtr& entry : snapshot->all<access::Robot>())
+    if (is_over(entry->as<access::Robot>(), entry->source)) uses.emplace(entry->as<access::Robot>().name, "");
   for (const auto& [name, day] : uses) {
-    const auto changed = co_await change_robot(name, [&](std::optional<access::Robot>& robot) {
-      robot->last_used = std::max(robot->last_used, day);
-      if (robot->expires < limit) robot.reset();
-      return Result<>();
-    });
+    const auto changed =
+        co_await change_robot(name, [&](std::optional<access::Robot>& robot, const policy::Source& source) {
+          robot->last_used = std::max(robot->last_used, day);
+          if (is_over(*robot, source)) robot.reset();
+          return Result<>();
+        });
     if (!changed && changed.error().code != Code::kNotFound) co_return changed;
   }
   co_return Result<>();

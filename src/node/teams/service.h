@@ -5,6 +5,7 @@
 #include "src/node/access/gate.h"
 #include "src/node/metadata/client.h"
 #include "src/node/metadata/settings_follower.h"
+#include "src/node/policy/live.h"
 #include "src/node/teams/other_nodes.h"
 #include "src/node/teams/pull_secrets.h"
 #include "src/node/teams/quotas.h"
@@ -17,6 +18,7 @@ class Service {
   struct Deps {
     metadata::Client& metadata;
     metadata::SettingsFollower& settings;
+    policy::Live& policy;
     BlockList& blocks;
     access::Gate* gate;           // null without authentication
     backend::Backends* backends;  // may be null
@@ -34,8 +36,9 @@ class Service {
   std::string largest_team() const;
   /// For `kraken status`.
   std::vector<std::string> notes() const;
-  /// Reads, changes and writes a robot, until no other change comes between. kNotFound.
-  net::Task<> change_robot(std::string name, metadata::Settings::Change<access::Robot> change) const;
+  using RobotChange = std::function<Result<>(std::optional<access::Robot>&, const policy::Source&)>;
+  /// Reads, changes and writes a robot, until no other change comes between. It keeps its source. kNotFound.
+  net::Task<> change_robot(std::string name, RobotChange change) const;
   /// Records the robots' uses, and removes what has expired. A worker repeats it.
   net::Task<> tidy();
 
@@ -47,14 +50,13 @@ class Service {
 
  private:
   void apply(const std::vector<metadata::Setting>& changes);
+  void enforce(const policy::Snapshot& now, const policy::Snapshot& before);
   net::Task<> keep_up();
   net::Task<> measure();
-  net::Task<> forget_permissions(std::string subject) const;
   net::Task<> tidy_cached(std::vector<Usage> repositories);
 
   MonotonicTime measure_at_{};  // only `keep_up` uses this and the next
   Result<> measured_;
-  Quotas::Limits limits_;                // only `apply` uses it
   mutable std::mutex mutex_;             // guards the rest
   std::map<std::string, Block> blocks_;  // by row
   std::shared_ptr<const AgentPolicy> agent_policy_;

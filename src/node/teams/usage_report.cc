@@ -170,6 +170,8 @@ net::Task<UsageReport> UsageReporter::report(const http::RequestHead& head, std:
     if (!teams.contains(team) && !is_shown(team)) continue;
     add_to(teams, team, {});
     apply_limit(teams[team], limit, wholes.try_emplace(team, TeamBytes{team}).first->second);
+    if (const auto entry = service_.deps.policy.snapshot()->table<config::Quota>().find(metadata::kQuotas.of(team)))
+      teams[team].quota_source = entry->source.str();
   }
   co_return UsageReport{largest_first(teams), largest_first(repositories), largest_first(subjects),
                         std::move(incomplete)};

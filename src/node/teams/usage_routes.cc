@@ -5,6 +5,7 @@
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"
 #include "src/node/blobs/receiving/uploads.h"
+#include "src/node/policy/commands.h"
 #include "src/node/teams/routes.h"
 
 namespace kraken::teams {
@@ -23,7 +24,11 @@ net::Task<Applied> set_quota(Context& context, const RequestHead& head, api::Tea
   const auto row = metadata::kQuotas.of(pattern);
   if (head.method == http::Method::kDelete) co_return co_await remove_row(context, row, pattern + " had no quota");
   KR_CO_TRY(const std::uint64_t bytes, config::parse_bytes(request.size));
-  KR_CO_CHECK(co_await context.metadata.settings().put(row, bytes));
+  const auto set = [bytes](std::optional<std::string>& text) {
+    text = metadata::to_setting(bytes);
+    return Result<>();
+  };
+  KR_CO_CHECK(co_await policy::edit_row(context.metadata.settings(), row, set));
   KR_CO_TRY(Applied applied, co_await await_nodes(context, row));
   const std::string example = pattern.substr(0, pattern.find('*')) + (pattern.contains('*') ? "x" : "");
   const backend::Backends* const backends = context.service.deps.backends;

@@ -1,1 +1,1 @@
-kraken_directory(DEPS kraken_src_node_catalog PkgConfig::re2)
+kraken_directory(DEPS kraken_src_node_catalog kraken_src_node_policy PkgConfig::re2)

@@ -460,6 +460,14 @@ Executor::Executor(Options options, metadata::Client& metadata, blobs::Service& 
 Executor::~Executor() { impl_->scope.stop_and_wait(); }  // a posted wake() may keep the Impl for a moment
 
 // Its tasks come on top of the executor's own, which never wait for them.
+void Executor::set_running_max(TaskKind kind, std::uint32_t running_max) {
+  impl_->loop.post([impl = impl_, kind, running_max] {
+    impl->running_all_max += running_max;
+    impl->running_all_max -= std::exchange(impl->kinds.at(kind).running_max, running_max);
+    impl->look_where_tasks_were_passed_over();
+  });
+}
+
 void Executor::add(TaskKind kind, std::uint32_t running_max, Runner runner, std::function<bool()> may_run) {
   impl_->running_all_max += running_max;
   impl_->add(kind, running_max, std::move(runner));

@@ -65,6 +65,8 @@ class Executor {
   /// `running_max`: of this kind at a time. `may_run`: asked before each, and cheap; while it says no all of them wait. REQUIRES: before
   /// the Workers start.
   void add(metadata::state::TaskKind kind, std::uint32_t running_max, Runner runner, std::function<bool()> may_run = {});
+  /// Changes that of a kind that was added. Any thread.
+  void set_running_max(metadata::state::TaskKind kind, std::uint32_t running_max);
   /// The shard may have a task that is due (state::Observer::tasks_added).
   void wake(metadata::ShardId shard);
 

@@ -1,28 +1,16 @@
 #pragma once
-// The names that a rule of the configuration is about. Threads: plain values.
+// The tags that a rule is about. Threads: plain values.
 
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "src/core/names.h"
-#include "src/core/repository_pattern.h"
 
 namespace re2 {
 class RE2;
 }
 
 namespace kraken::tasks {
-
-class RepositoryPatterns {
- public:
-  /// kInvalidArgument: one could match no repository.
-  static Result<RepositoryPatterns> make(const std::vector<std::string>& texts);
-  bool matches(const Repository& repository) const;
-
- private:
-  std::vector<RepositoryPattern> patterns_;
-};
 
 /// A regular expression for the whole tag.
 class TagPattern {

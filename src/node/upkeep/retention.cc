@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "src/api/messages/retention.h"
 #include "src/base/human.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
+#include "src/core/repository_pattern.h"
 #include "src/node/catalog/lookup.h"
 #include "src/node/metadata/client_ask.h"
 #include "src/node/metadata/image.h"
@@ -69,16 +69,18 @@ constexpr const char* kNoRules = "no `retention` rules are configured";
 
 }  // namespace
 
-Retention::Retention(RetentionRules rules, catalog::Catalog& catalog, const CacheExpiry* cache,
-                     const metadata::SettingsFollower* settings, PushLoad push_load)
-    : rules_(std::move(rules)), catalog_(catalog), cache_(cache), settings_(settings), throttle_(std::move(push_load)) {
+Retention::Retention(policy::Latest<RetentionRules> rules, catalog::Catalog& catalog, const CacheExpiry* cache,
+                     CatchUp catch_up, PushLoad push_load)
+    : rules_(std::move(rules)),
+      catalog_(catalog),
+      cache_(cache),
+      catch_up_(std::move(catch_up)),
+      throttle_(std::move(push_load)) {
   removed("tag");  // served from the start
   removed("manifest");
 }
 
-bool Retention::has_rules() const {
-  return !rules_.empty() || (settings_ != nullptr && !settings_->below(metadata::kRetentionRules.prefix).empty());
-}
+bool Retention::has_rules() const { return !rules_()->empty(); }
 
 std::string Retention::why_off() const { return has_rules() ? why_no_run() : kNoRules; }
 
@@ -87,7 +89,7 @@ std::string Retention::why_no_run() const {
   if (metadata_.references_lost())
     return "retention is disabled: this cluster was recovered from a permanent quorum loss and may have lost tags; run "
            "`kraken repair images`";
-  return {};
+  return rules_()->why_incomplete();
 }
 
 net::Task<void> Retention::run_now(jobs::Run& run) const {
@@ -108,7 +110,10 @@ net::Task<void> Retention::run_scheduled(jobs::Run& run, ShardId shard) const {
 
 net::Task<void> Retention::execute(jobs::Run& run, ShardId shard, bool is_scheduled) const {
   Throttle::Step step = throttle_.begin_step();
-  KR_CO_TRY(RetentionPlan found, co_await plan(shard, is_scheduled ? kReviewTime : Duration()));
+  if (catch_up_) KR_CO_CHECK(co_await catch_up_());
+  const auto rules = rules_();
+  KR_CO_TRY(RetentionPlan found,
+            co_await plan_by(is_scheduled ? rules->reviewed_at(system_clock().wall()) : *rules, shard));
   const bool is_for_all = is_scheduled || run.record.subject.empty();
   KR_CO_TRY(const auto pattern, RepositoryPattern::parse(is_for_all ? "**" : run.record.subject));
   std::erase_if(found.going, [&](const Going& going) { return !pattern.matches(going.repository); });
@@ -126,6 +131,8 @@ net::Task<void> Retention::execute(jobs::Run& run, ShardId shard, bool is_schedu
     KR_CO_CHECK(co_await throttle_.end_step(step));
     step = throttle_.begin_step();
     KR_CO_CHECK(run.check());
+    if (is_scheduled && rules_() != rules)  // The plan may have seen a protection end, but not its review begin.
+      co_return fail(Code::kUnavailable, "the rules changed meanwhile, so this shard is planned again later");
     if (!run.record.dry_run) {
       KR_CO_TRY(const bool has_gone, co_await remove(going));
       if (!has_gone) continue;
@@ -139,42 +146,22 @@ net::Task<void> Retention::execute(jobs::Run& run, ShardId shard, bool is_schedu
   co_return Result<>{};
 }
 
-net::Task<RetentionPlan> Retention::plan(ShardId shard, Duration rules_age_min) const {
-  RetentionRules rules = rules_;
-  auto rows =
-      settings_ == nullptr ? std::vector<metadata::Setting>() : settings_->below(metadata::kRetentionRules.prefix);
-  std::ranges::sort(rows, std::greater(), [](const metadata::Setting& row) { return row.name.size(); });
-  for (const metadata::Setting& row : rows) {
-    KR_CO_TRY(StoredRetention stored, metadata::kRetentionRules.value_of(row));
-    config::RetentionRule rule = stored.rule();
-    if (rules_age_min > Duration() && system_clock().wall() < stored.at + rules_age_min) {
-      // It keeps everything meanwhile, so that no wider rule takes its place.
-      for (config::TagRule& tags : rule.tags) tags.keep.newest = UINT32_MAX;
-      if (rule.untagged) rule.untagged = Duration::max();
-    }
-    KR_CO_TRY(const RetentionRules later, RetentionRules::make({rule}));
-    rules.append(later);
-  }
-  const Retention merged(std::move(rules), catalog_);
-  co_return co_await merged.plan_own(shard);
-}
-
-net::Task<RetentionPlan> Retention::plan_own(ShardId shard) const {
+net::Task<RetentionPlan> Retention::plan_by(RetentionRules rules, ShardId shard) const {
   RetentionPlan plan;
   // A quiet shard's time stands still.
   KR_CO_TRY(const Duration time, co_await metadata_.tick(shard));
   const Now now{.shard = time, .unix_ms = metadata_.here().time_ms};
-  KR_CO_CHECK(co_await plan_untagged(shard, now, plan));
+  KR_CO_CHECK(co_await plan_untagged(rules, shard, now, plan));
   Duration noted_for{};
-  if (rules_.looks_at_pulls()) {
+  if (rules.looks_at_pulls()) {
     KR_CO_TRY(noted_for, co_await pulls_noted_for(metadata_));
   }
   const metadata::state::ListRepositories all{.after = {}, .limit = kPage};
   for (metadata::Pages pages(metadata_, shard, all, Read::kLinearizable); pages.has_next();) {
     KR_CO_TRY(const auto page, co_await pages.next());
     for (const Repository& repository : page.repositories) {
-      if (rules_.looks_at_tags(repository)) KR_CO_CHECK(co_await plan_tags(repository, noted_for, now, plan));
-      if (rules_.untagged(repository) || rules_.looks_at_tags(repository))
+      if (rules.looks_at_tags(repository)) KR_CO_CHECK(co_await plan_tags(rules, repository, noted_for, now, plan));
+      if (rules.untagged(repository) || rules.looks_at_tags(repository))
         KR_CO_CHECK(co_await plan_orphans(repository, now, plan));
     }
   }
@@ -182,19 +169,20 @@ net::Task<RetentionPlan> Retention::plan_own(ShardId shard) const {
   co_return plan;
 }
 
-net::Task<void> Retention::plan_untagged(ShardId shard, Now now, RetentionPlan& plan) const {
+net::Task<void> Retention::plan_untagged(const RetentionRules& rules, ShardId shard, Now now,
+                                         RetentionPlan& plan) const {
   for (std::optional<metadata::state::NamedManifest> after;;) {
     // One seek for each repository without a rule.
     KR_CO_TRY(const auto next,
               co_await metadata::ask(metadata_, shard, metadata::state::ListUntagged{after, 1}, Read::kLinearizable));
     if (!next.last) co_return Result<>{};
-    if (!rules_.untagged(next.last->repository)) {
+    if (!rules.untagged(next.last->repository)) {
       after = {next.last->repository, Digest::from_hex(std::string(64, 'f')).value()};
       continue;
     }
     KR_CO_TRY(auto page, co_await list_untagged(metadata_, shard, after));
     for (const auto& one : page.manifests) {
-      const auto stays_for = rules_.untagged(one.repository);
+      const auto stays_for = rules.untagged(one.repository);
       if (!stays_for || one.is_attached) continue;
       KR_CO_TRY(const auto found, co_await metadata_.manifests.get(one.repository, one.manifest));
       const auto age = found.row ? now.age(found.row->time, found.row->provenance) : std::nullopt;
@@ -218,14 +206,14 @@ net::Task<void> Retention::plan_untagged(ShardId shard, Now now, RetentionPlan& 
   }
 }
 
-net::Task<void> Retention::plan_tags(Repository repository, Duration pulls_noted_for, Now now,
-                                     RetentionPlan& plan) const {
+net::Task<void> Retention::plan_tags(const RetentionRules& rules, Repository repository, Duration pulls_noted_for,
+                                     Now now, RetentionPlan& plan) const {
   if (plan.more) co_return Result<>{};
   KR_CO_TRY(auto tags, co_await metadata::tags_of(metadata_, repository, ""));
   KR_CO_CHECK(co_await date_tags(metadata_, repository, now, tags));
   KnownPulls pulls{.last = {}, .noted_for = pulls_noted_for};
   KR_CO_TRY(pulls.last, co_await last_pulls(metadata_, repository));
-  const auto going = rules_.tags_to_go(repository, tags, pulls, now, [&](const TagName& tag) {
+  const auto going = rules.tags_to_go(repository, tags, pulls, now, [&](const TagName& tag) {
     return metadata::names_subject(tag.str()) || catalog_.protection(repository, tag).from_delete;
   });
   if (going.size() > kFew && going.size() * 2 > tags.size())

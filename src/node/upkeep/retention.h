@@ -1,5 +1,5 @@
 #pragma once
-// Deletes what the rules of the configuration let go (docs/guides/images.md): first a plan of one shard, then
+// Deletes what the rules of the policy let go (docs/guides/images.md): first a plan of one shard, then
 // each step of it by an entry that looks again whether something needs what goes. The leader of a shard does it every
 // few hours; `kraken retention run` has any node do it at once.
 //
@@ -12,7 +12,7 @@
 
 #include "src/node/catalog/catalog.h"
 #include "src/node/metadata/client.h"
-#include "src/node/metadata/settings_follower.h"
+#include "src/node/policy/latest.h"
 #include "src/node/upkeep/cache_expiry.h"
 #include "src/node/upkeep/retention_rules.h"
 #include "src/node/upkeep/throttle.h"
@@ -45,12 +45,12 @@ class Retention {
  public:
   static constexpr std::size_t kGoingMax = 100'000;
 
-  /// The wait before a schedule applies a changed rule, which leaves time to review what it would delete.
-  static constexpr std::chrono::hours kReviewTime{24};
+  /// Waits until `rules` and the catalog's protection have what the cluster has.
+  using CatchUp = std::function<net::Task<>()>;
 
-  /// `cache` may be null. `settings` has the stored rules, and may be null too. Runs yield to `push_load`.
-  Retention(RetentionRules rules, catalog::Catalog& catalog, const CacheExpiry* cache = nullptr,
-            const metadata::SettingsFollower* settings = nullptr, PushLoad push_load = no_push_load);
+  /// `cache` and `catch_up` may be null. Runs yield to `push_load`.
+  Retention(policy::Latest<RetentionRules> rules, catalog::Catalog& catalog, const CacheExpiry* cache = nullptr,
+            CatchUp catch_up = nullptr, PushLoad push_load = no_push_load);
   bool has_rules() const;
 
   /// Why retention deletes nothing now. Empty if it does.
@@ -65,24 +65,25 @@ class Retention {
   net::Task<void> run_scheduled(jobs::Run& run, metadata::ShardId shard) const;
 
   /// What goes of a shard now. Nothing that becomes free by the plan itself: that is the next one's.
-  net::Task<RetentionPlan> plan(metadata::ShardId shard, Duration rules_age_min = {}) const;
+  net::Task<RetentionPlan> plan(metadata::ShardId shard) const { return plan_by(*rules_(), shard); }
   /// Whether it went. What was pushed or named since the plan stays.
   net::Task<bool> remove(const Going& going) const;
 
  private:
   net::Task<void> execute(jobs::Run& run, metadata::ShardId shard, bool is_scheduled) const;
-  /// By `rules_` alone.
-  net::Task<RetentionPlan> plan_own(metadata::ShardId shard) const;
-  net::Task<void> plan_untagged(metadata::ShardId shard, Now now, RetentionPlan& plan) const;
+  net::Task<RetentionPlan> plan_by(RetentionRules rules, metadata::ShardId shard) const;
+  net::Task<void> plan_untagged(const RetentionRules& rules, metadata::ShardId shard, Now now,
+                                RetentionPlan& plan) const;
   /// Signature tags whose image was deleted.
   net::Task<void> plan_orphans(Repository repository, Now now, RetentionPlan& plan) const;
-  net::Task<void> plan_tags(Repository repository, Duration pulls_noted_for, Now now, RetentionPlan& plan) const;
+  net::Task<void> plan_tags(const RetentionRules& rules, Repository repository, Duration pulls_noted_for, Now now,
+                            RetentionPlan& plan) const;
 
-  const RetentionRules rules_;
+  const policy::Latest<RetentionRules> rules_;
   catalog::Catalog& catalog_;
   metadata::Client& metadata_ = catalog_.metadata();
   const CacheExpiry* const cache_;
-  const metadata::SettingsFollower* const settings_;
+  const CatchUp catch_up_;
   mutable Throttle throttle_;  // of all runs, since that of one shard may be too short to measure the load
 };
 

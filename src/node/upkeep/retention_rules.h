@@ -1,5 +1,5 @@
 #pragma once
-// `retention` of the configuration, and what it says of a repository's tags. Threads: pure functions, after make().
+// The policy's retention rules, and what they say of a repository's tags. Threads: constant once made.
 
 #include <cstdint>
 #include <functional>
@@ -7,8 +7,9 @@
 #include <optional>
 #include <vector>
 
-#include "config/retention.h"
+#include "src/core/pattern_index.h"
 #include "src/node/metadata/state/queries.h"
+#include "src/node/policy/snapshot.h"
 #include "src/node/upkeep/name_patterns.h"
 
 namespace kraken::tasks {
@@ -30,10 +31,14 @@ struct Now {
 
 class RetentionRules {
  public:
-  static Result<RetentionRules> make(const std::vector<config::RetentionRule>& rules);
-  bool empty() const { return rules_.empty(); }
-  /// Adds rules that apply where these do not.
-  void append(const RetentionRules& later) { rules_.insert(rules_.end(), later.rules_.begin(), later.rules_.end()); }
+  /// The file's rules come first, in their order. Stored ones follow, the most specific pattern first.
+  static RetentionRules from(const policy::Snapshot& snapshot);
+  /// For the schedule: a rule that changed within policy::kReviewTime keeps all that it matches, so that no wider rule
+  /// takes its place. Where a rule or a protection ended within that time, no rule applies.
+  RetentionRules reviewed_at(WallTime now) const;
+  bool empty() const { return rules_->all().empty(); }
+  /// Why these rules may lack one that keeps something. Empty if they do not.
+  const std::string& why_incomplete() const { return why_incomplete_; }
 
   /// Whether any tag there may go.
   bool looks_at_tags(const Repository& repository) const;
@@ -54,13 +59,22 @@ class RetentionRules {
     config::Keep keep;
   };
   struct Rule {
-    RepositoryPatterns repositories;
     std::vector<Tags> tags;
     std::optional<Duration> untagged;
+    WallTime review_ends;
   };
-  std::vector<const Tags*> of(const Repository& repository) const;
+  /// `keep` is null while its rule is under review.
+  struct Match {
+    const TagPattern* match;
+    const config::Keep* keep;
+  };
+  std::vector<const Rule*> rules_of(const Repository& repository) const;
+  std::vector<Match> of(const Repository& repository) const;
 
-  std::vector<Rule> rules_;
+  std::shared_ptr<const PatternIndex<Rule>> rules_;
+  std::shared_ptr<const PatternIndex<WallTime>> review_ends_;
+  WallTime now_ = WallTime::max();
+  std::string why_incomplete_;
 };
 
 }  // namespace kraken::tasks

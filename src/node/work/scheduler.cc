@@ -25,7 +25,7 @@ std::int64_t leading_number(std::string_view text) {
 }  // namespace
 
 metadata::SettingName<std::string> Scheduler::Entry::row(std::string_view name) const {
-  return metadata::kJobSchedules.of(fmt::format("{}/{}/{}", schedule.kind, schedule.subject, name));
+  return metadata::kJobSchedules.of(fmt::format("{}/{}/{}", schedule.kind, subject, name));
 }
 
 /// Runs keep to a fixed grid, so that the shards of a node are due together.
@@ -37,11 +37,30 @@ std::int64_t Scheduler::Entry::due_ms(ShardId shard, std::int64_t now_ms) const 
 }
 
 void Scheduler::add(Schedule schedule) {
-  scope_.add({.name = "schedule." + schedule.kind + (schedule.subject.empty() ? "" : "/" + schedule.subject),
-              .step = std::bind_front(&Scheduler::poll, this, entries_.size()),
+  scope_.add({.name = "schedule." + schedule.kind,
+              .step = std::bind_front(&Scheduler::poll, this, scheduled_.size()),
               .pause = [last = Duration()]() mutable { return last = kPoll.next(last); },
               .on_failure = kNotScheduled});
-  entries_.push_back({std::move(schedule), unix_ms(clock_)});
+  entries_of(scheduled_.emplace_back(std::move(schedule)));
+}
+
+Scheduler::Entries Scheduler::entries_of(Scheduled& scheduled) const {
+  const std::string settings = scheduled.schedule.settings();
+  Entries now;
+  for (const std::string& subject : scheduled.schedule.subjects()) {
+    const auto old = std::ranges::find_if(
+        scheduled.entries, [&](const auto& entry) { return entry->subject == subject && entry->settings == settings; });
+    now.push_back(old != scheduled.entries.end()
+                      ? *old
+                      : std::make_shared<Entry>(scheduled.schedule, subject, settings, unix_ms(clock_)));
+  }
+  return scheduled.entries = std::move(now);
+}
+
+Scheduler::Entries Scheduler::all_entries() {
+  Entries all;
+  for (Scheduled& scheduled : scheduled_) std::ranges::move(entries_of(scheduled), std::back_inserter(all));
+  return all;
 }
 
 void Scheduler::add_for_cluster(ClusterSchedule schedule) {
@@ -63,9 +82,10 @@ net::Task<> Scheduler::poll_for_cluster(std::size_t index) {
 net::Task<> Scheduler::forget_unused() {
   KR_CO_TRY(const auto rows,
             co_await metadata_.settings().list(metadata::kJobSchedules.prefix, metadata::Read::kLocal));
+  const Entries entries = all_entries();
   for (const auto& [name, text, revision] : rows) {
     const bool is_used =
-        std::ranges::any_of(entries_, [&](const Entry& entry) { return name.starts_with(entry.row("")); });
+        std::ranges::any_of(entries, [&](const auto& entry) { return name.starts_with(entry->row("")); });
     if (!is_used && unix_ms(clock_) - leading_number(text) > std::chrono::days(30) / 1ms)
       KR_CO_CHECK(co_await metadata_.settings().erase(name, revision));
   }
@@ -81,11 +101,11 @@ net::Task<> Scheduler::sync(Entry& entry) {
     const auto last = rows.find(entry.row(std::to_string(shard.value())));
     if (last != rows.end()) entry.last_ms[shard] = leading_number(last->second.text);
   }
-  // Once per process, or nodes whose settings differ would keep postponing each other.
+  // Once for each start or reload, or nodes whose settings differ would keep postponing each other.
   if (entry.is_registered) co_return Result<>();
   const auto& since = rows[entry.row("since")];
   const std::int64_t stored_ms = leading_number(since.text);
-  const auto value = [&](std::int64_t ms) { return fmt::format("{} {}", ms, entry.schedule.settings); };
+  const auto value = [&](std::int64_t ms) { return fmt::format("{} {}", ms, entry.settings); };
   if (since.text == value(stored_ms) && stored_ms <= unix_ms(clock_) + kSkewMsMax) {
     entry.since_ms = stored_ms;
   } else {
@@ -106,7 +126,16 @@ std::vector<ShardId> Scheduler::due_shards(const Entry& entry) const {
 }
 
 net::Task<> Scheduler::poll(std::size_t index) {
-  Entry& entry = entries_.at(index);
+  Result<> result;
+  for (const auto& entry : entries_of(scheduled_.at(index))) {
+    auto polled = co_await poll_entry(*entry);
+    if (!polled && polled.error().code == Code::kCancelled) co_return polled;
+    if (result) result = std::move(polled);
+  }
+  co_return result;
+}
+
+net::Task<> Scheduler::poll_entry(Entry& entry) {
   const Schedule& schedule = entry.schedule;
   const auto is_due = [&] {
     return clock_.monotonic() >= entry.retry_at && !due_shards(entry).empty() && schedule.why_paused().empty();
@@ -114,7 +143,7 @@ net::Task<> Scheduler::poll(std::size_t index) {
   if (!entry.is_registered || is_due()) KR_CO_CHECK(co_await sync(entry));
   if (!is_due()) co_return Result<>();
 
-  const Record request{.kind = schedule.kind, .subject = schedule.subject, .by = "schedule"};
+  const Record request{.kind = schedule.kind, .subject = entry.subject, .by = "schedule"};
   const Job job = std::bind_front(&Scheduler::run_due, this, std::ref(entry));
   KR_CO_TRY(const Record ended, co_await runner_.run(request, job));
   entry.failures = ended.state == State::kFail ? entry.failures + 1 : 0;
@@ -132,6 +161,7 @@ net::Task<> Scheduler::run_due(Entry& entry, Run& run) {
   Result<> result;
   for (const ShardId shard : shards) {
     KR_CO_CHECK(run.check());
+    if (entry.schedule.settings() != entry.settings) break;  // The wait for the first run begins again.
     if (!leadership_.leads(shard) || !entry.schedule.why_paused().empty()) continue;
     auto done = co_await entry.schedule.job(run, shard);
     if (done) done = co_await mark_done(entry, shard);
@@ -150,11 +180,12 @@ net::Task<> Scheduler::mark_done(Entry& entry, ShardId shard) {
 net::Task<std::vector<ScheduleStatus>> Scheduler::status() {
   std::vector<ScheduleStatus> all;
   Result<> synced;  // without a quorum, the times are those last read
-  for (Entry& entry : entries_) {
+  for (const auto& shared : all_entries()) {
+    Entry& entry = *shared;
     if (synced) synced = co_await net::with_deadline(2s, sync(entry));
     const Schedule& schedule = entry.schedule;
-    ScheduleStatus one{schedule.kind, schedule.subject, schedule.interval / 1ms,
-                       INT64_MAX,     INT64_MAX,        schedule.why_paused()};
+    ScheduleStatus one{schedule.kind, entry.subject, schedule.interval / 1ms,
+                       INT64_MAX,     INT64_MAX,     schedule.why_paused()};
     for (std::uint32_t i = 0; i < metadata_.shards().count(); ++i) {
       const ShardId shard = metadata_.shards().at(i);
       one.last_ms = std::min(one.last_ms, entry.last_ms[shard]);

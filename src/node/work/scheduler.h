@@ -4,6 +4,8 @@
 //
 // Threads: the runner's loop. Lifetime: the Workers stop before this or the runner is destroyed.
 
+#include <deque>
+
 #include "src/node/metadata/setting_kinds.h"
 #include "src/node/work/leadership.h"
 #include "src/node/work/runner.h"
@@ -12,10 +14,11 @@ namespace kraken::jobs {
 
 struct Schedule {
   std::string kind;
-  std::string subject = {};
+  /// Each has its own runs.
+  std::function<std::vector<std::string>()> subjects = [] { return std::vector<std::string>(1); };
   Duration first = std::chrono::hours(6);  // after the cluster first sees these `settings`
   Duration interval = std::chrono::hours(6);
-  std::string settings = {};
+  std::function<std::string()> settings = [] { return std::string(); };
   std::function<std::string()> why_paused = [] { return std::string(); };
   ShardJob job;
 };
@@ -51,7 +54,9 @@ class Scheduler {
 
  private:
   struct Entry {
-    Schedule schedule;
+    const Schedule& schedule;
+    std::string subject;
+    std::string settings;  // since `since_ms`
     std::int64_t since_ms = 0;
     bool is_registered = false;
     std::map<metadata::ShardId, std::int64_t> last_ms = {};
@@ -62,6 +67,17 @@ class Scheduler {
     std::int64_t due_ms(metadata::ShardId shard, std::int64_t now_ms) const;
   };
 
+  /// An entry may leave its schedule while a task uses it.
+  using Entries = std::vector<std::shared_ptr<Entry>>;
+  struct Scheduled {
+    Schedule schedule;
+    Entries entries = {};
+  };
+
+  /// Brings them in line with the schedule's subjects and settings.
+  Entries entries_of(Scheduled& scheduled) const;
+  Entries all_entries();
+  net::Task<> poll_entry(Entry& entry);
   net::Task<> poll_for_cluster(std::size_t index);
   /// Reads the replicated times, and registers the schedule if it is new or has changed.
   net::Task<> sync(Entry& entry);
@@ -73,7 +89,7 @@ class Scheduler {
   metadata::Client& metadata_;
   const Leadership& leadership_;
   const Clock& clock_;
-  std::vector<Entry> entries_;
+  std::deque<Scheduled> scheduled_;
   std::vector<ClusterSchedule> cluster_schedules_;
   net::WorkerScope scope_;  // last
 };

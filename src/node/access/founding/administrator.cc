@@ -5,7 +5,8 @@
 #include "src/base/rng.h"
 #include "src/base/secret.h"
 #include "src/net/file_pool.h"
-#include "src/node/access/directory.h"
+#include "src/node/policy/rights_rows.h"
+#include "src/registry/auth/htpasswd.h"
 
 namespace kraken::access {
 namespace {
@@ -38,10 +39,10 @@ net::Task<void> create_administrator(metadata::Settings settings, std::filesyste
   KR_CO_TRY(const std::string hash, co_await pool.run(make_hash));
   const config::AccessRule grant{
       .repositories = {"**"}, .to = {fmt::format("user:{}", kAdministrator)}, .may = {"overwrite", "delete", "admin"}};
-  KR_CO_TRY(const std::string rule, Directory::rule(grant));
+  KR_CO_TRY(const std::string rule, policy::rule_row(grant));
   constexpr std::uint64_t kAbsent = 0;
   // The user comes last, because it marks the work as done.
-  KR_CO_CHECK(co_await settings.put_text(rule, Directory::text_of(grant.may), kAbsent));
+  KR_CO_CHECK(co_await settings.put_text(rule, policy::text_of(grant.may), kAbsent));
   KR_CO_TRY(const bool is_new, co_await settings.put(metadata::kUsers.of(kAdministrator), hash, kAbsent));
   if (is_new) log::info("access.administrator", "user={} password_file={}", kAdministrator, file.string());
   co_return Result<>{};

@@ -7,11 +7,15 @@
 #include "src/api/teams.h"
 #include "src/core/repository_pattern.h"
 #include "src/node/access/agent_names.h"
+#include "src/node/access/author.h"
 #include "src/node/access/await_settings.h"
 #include "src/node/access/known_subjects.h"
 #include "src/node/health/status.h"
 #include "src/node/metadata/settings.h"
 #include "src/node/peers/agents.h"
+#include "src/node/policy/commands.h"
+#include "src/node/policy/consistency.h"
+#include "src/node/policy/rights_rows.h"
 
 namespace kraken::admin {
 namespace {
@@ -22,8 +26,8 @@ using api::Saved;
 using http::RequestHead;
 using Shared = std::shared_ptr<const RightsDeps>;
 
-net::Task<Directory::Settings> settings_of(Shared deps) {
-  return deps->metadata->settings().list(metadata::kRightsPrefix);
+net::Task<std::shared_ptr<const policy::Snapshot>> current_rights(Shared deps) {
+  return deps->policy->current({std::string(metadata::kRightsPrefix)});
 }
 
 net::Task<Saved> behind(Shared deps) {
@@ -37,34 +41,10 @@ net::Task<bool> put(Shared deps, std::string name, std::optional<std::string> va
   return deps->metadata->settings().put_text(std::move(name), std::move(value));
 }
 
-/// All whose names fit.
-net::Task<void> remove(Shared deps, std::function<bool(std::string_view)> fits) {
-  KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
-  for (const auto& [name, value, revision] : settings)
-    if (fits(name)) KR_CO_CHECK(co_await put(deps, name, std::nullopt));
-  co_return Result<>{};
-}
-
 /// A change that leaves the access in place is an error, so that no client takes it for a success.
 Result<> check_nothing_remains(const Strings& remains) {
   if (remains.empty()) return {};
   return fail(Code::kConflict, "the change is saved, but {}", fmt::join(remains, "; "));
-}
-
-/// Not an error, because the subject may be created later, or log in with a certificate or an issuer's token.
-void warn_if_unknown(const RightsDeps& deps, const Directory& directory, const std::string& subject, Saved& answer) {
-  const std::string name = subject.substr(subject.find(':') + 1);
-  const auto has_it = [&](const auto& member) {
-    return std::ranges::count(member.second, name) + std::ranges::count(member.second, subject) > 0;
-  };
-  if (subject.starts_with("user:") && !name.contains('/') && std::ranges::count(directory.users().names(), name) == 0 &&
-      !deps.gate->is_in_users_file(name))
-    answer.warning = fmt::format("{} has no password; check the name, unless it logs in with a certificate", subject);
-  if (subject.starts_with(access::kRobotPrefix) && !deps.gate->knows(subject))
-    answer.warning = fmt::format("there is no token {}; see `kraken token ls`", name);
-  if (subject.starts_with("group:") && !name.contains('/') && name != "users" && name != "agents" &&
-      std::ranges::none_of(directory.groups(), has_it))
-    answer.warning = fmt::format("{} has no members yet; see `kraken group add`", subject);
 }
 
 // ---- certificates
@@ -127,8 +107,8 @@ net::Task<Saved> revoke_certificate(Shared deps, Permissions::Certificate reques
 }
 
 net::Task<api::Revocations> list_revocations(Shared deps) {
-  KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
-  const net::Revocations revoked = Directory::of(settings).revocations();
+  KR_CO_TRY(const auto snapshot, co_await current_rights(deps));
+  const net::Revocations revoked = Directory::of(*snapshot).revocations();
   co_return api::Revocations{revoked.keys, revoked.names};
 }
 
@@ -136,7 +116,7 @@ net::Task<api::Revocations> list_revocations(Shared deps) {
 
 net::Task<Saved> put_user(Shared deps, Permissions::User request, std::string hash) {
   const std::string& name = request.name;
-  KR_CO_TRY(const std::string setting, Directory::user(name));
+  KR_CO_TRY(const std::string setting, policy::user_row(name));
   if (deps->gate->is_in_users_file(name))
     co_return fail(Code::kConflict,
                    "user {} is defined in access.htpasswd, which takes precedence; change the password there", name);
@@ -149,7 +129,7 @@ net::Task<Saved> put_user(Shared deps, Permissions::User request, std::string ha
     stored = hash;
     return {};
   };
-  KR_CO_CHECK(co_await deps->metadata->settings().update_text(setting, change));
+  KR_CO_CHECK(co_await policy::edit_row(deps->metadata->settings(), setting, change));
   co_return co_await behind(deps);
 }
 
@@ -157,7 +137,7 @@ net::Task<Saved> put_user(Shared deps, Permissions::User request, std::string ha
 net::Task<Saved> change_password(Shared deps, const RequestHead& head, std::string hash) {
   const std::string name = head.subject.name.substr(head.subject.name.find(':') + 1);
   if (head.subject.kind != http::Subject::Kind::kUser || access::credentials(head, "Basic").empty() ||
-      !Directory::user(name) || deps->gate->has_issuer(head.subject.name))
+      !policy::user_row(name) || deps->gate->has_issuer(head.subject.name))
     co_return fail(Code::kInvalidArgument,
                    "only a user who has logged in with a password of this cluster can change it");
   co_return co_await put_user(std::move(deps), {.name = name, .replace = true}, std::move(hash));
@@ -166,50 +146,42 @@ net::Task<Saved> change_password(Shared deps, const RequestHead& head, std::stri
 /// Somebody who gets the name later does not get his rights.
 net::Task<Saved> delete_user(Shared deps, api::ByName request) {
   const std::string& name = request.name;
-  KR_CO_TRY(const std::string setting, Directory::user(name));
-  KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
-  if (std::ranges::none_of(settings, [&](const auto& one) { return one.name == setting; }))
+  KR_CO_TRY(const std::string setting, policy::user_row(name));
+  const metadata::Settings settings = deps->metadata->settings();
+  KR_CO_TRY(const metadata::Setting user, co_await settings.get(setting));
+  KR_CO_CHECK(policy::check_not_documented(policy::RowText::parse(user.text).source));
+  if (!user.exists())
     co_return fail(Code::kNotFound,
                    "user {} not found; to remove a user defined in access.htpasswd, edit that file, and for "
                    "certificates use `kraken cert revoke`",
                    name);
   // First, so that the command can be repeated if it fails halfway.
   KR_CO_CHECK(co_await revoke_name(deps, "client/" + name));
-  KR_CO_CHECK(co_await remove(
-      deps, [&](std::string_view one) { return one == setting || Directory::is_about(one, "user:" + name); }));
-  KR_CO_TRY(const Saved answer, co_await behind(deps));
+  KR_CO_TRY(const auto documents, co_await policy::forget_subject(settings, "user:" + name));
+  KR_CO_CHECK(co_await policy::erase_row(settings, setting));
+  KR_CO_TRY(Saved answer, co_await behind(deps));
+  if (!documents.empty())
+    answer.warning = fmt::format("a later user of that name would get what these documents give user:{}: {}", name,
+                                 fmt::join(documents, ", "));
   if (deps->gate->is_in_users_file(name))
     KR_CO_CHECK(check_nothing_remains({name + " can still log in through access.htpasswd; edit that file"}));
   co_return answer;
 }
 
-/// A team's group is named like its prefix, so that no team can fill a group that is meant for another. It has
-/// permissions only there, so that a membership gives nothing that the caller could not grant.
-Result<> check_owns_group(const RightsDeps& deps, const RequestHead& head, const std::string& group) {
-  if (may(head, http::Verb::kAdmin, "**")) return {};
-  if (!may(head, http::Verb::kAdmin, group + "/**"))
-    return fail(Code::kDenied,
-                "group:{0} belongs to the administrators of {0}/**; name your groups like your prefix, as PREFIX or "
-                "PREFIX/NAME",
-                group);
-  for (const std::string& pattern : deps.gate->patterns_granted_to("group:" + group))
-    if (!may(head, http::Verb::kAdmin, pattern))
-      return fail(
-          Code::kDenied,
-          "group:{} has permissions outside your repositories, so only the cluster's administrator can change it",
-          group);
-  return {};
-}
-
 net::Task<Saved> change_group(bool enters, Shared deps, const RequestHead& head, Permissions::Member request) {
-  KR_CO_TRY(std::string setting, Directory::member(request.name, request.who));
-  KR_CO_CHECK(check_owns_group(*deps, head, request.name));
-  if (enters) KR_CO_CHECK(access::check_subject(request.who, deps->gate->issuers()));
-  KR_CO_TRY(const Directory::Settings before, co_await settings_of(deps));
-  KR_CO_CHECK(co_await put(deps, setting, enters ? std::optional(std::string()) : std::nullopt));
+  KR_CO_TRY(const std::string setting, policy::member_row(request.name, request.who));
+  const policy::Author author = access::author_of(deps->gate, head);
+  const policy::Value member = config::GroupMember{request.name, request.who};
+  KR_CO_CHECK(enters ? policy::check_new(member, author) : policy::kind_of(member).check_author(member, author));
+  bool was_member = false;
+  const auto change = [&](std::optional<std::string>& text) {
+    was_member = std::exchange(text, enters ? std::optional(std::string()) : std::nullopt).has_value();
+    return Result<>();
+  };
+  KR_CO_CHECK(co_await policy::edit_row(deps->metadata->settings(), setting, change));
   KR_CO_TRY(Saved answer, co_await behind(deps));
-  if (enters) warn_if_unknown(*deps, Directory::of(before), request.who, answer);
-  if (!enters && std::ranges::none_of(before, [&](const auto& one) { return one.name == setting; })) {
+  if (enters) answer.warning = policy::warning_about(request.who, *deps->policy->snapshot(), author);
+  if (!enters && !was_member) {
     if (deps->gate->has_issuer_groups(request.who))
       co_return fail(
           Code::kConflict,
@@ -224,13 +196,13 @@ net::Task<Saved> change_group(bool enters, Shared deps, const RequestHead& head,
 
 /// Compared with what stood there, so that of two changes of one rule at the same moment none is lost.
 net::Task<void> change_rule(Shared deps, std::string name, std::function<Result<>(std::vector<std::string>&)> change) {
-  return deps->metadata->settings().update_text(
-      std::move(name), [change](std::optional<std::string>& text) -> Result<> {
-        std::vector<std::string> may = Directory::may_of(text.value_or(""));
-        KR_CHECK(change(may));
-        text = may.empty() ? std::nullopt : std::optional(Directory::text_of(may));
-        return {};
-      });
+  return policy::edit_row(deps->metadata->settings(), std::move(name),
+                          [change](std::optional<std::string>& text) -> Result<> {
+                            std::vector<std::string> may = policy::may_of(text.value_or(""));
+                            KR_CHECK(change(may));
+                            text = may.empty() ? std::nullopt : std::optional(policy::text_of(may));
+                            return {};
+                          });
 }
 
 void take_out(std::vector<std::string>& from, const std::vector<std::string>& what) {
@@ -238,18 +210,10 @@ void take_out(std::vector<std::string>& from, const std::vector<std::string>& wh
 }
 
 net::Task<Saved> grant(Shared deps, const RequestHead& head, Permissions::Rule request) {
-  const config::AccessRule rule{{request.repositories}, {request.to}, Directory::may_of(request.may)};
-  KR_CO_TRY(const std::string name, Directory::rule(rule));
-  KR_CO_CHECK(http::check_admin(head, rule.repositories.front()));
-  KR_CO_CHECK(access::check_subject(request.to, deps->gate->issuers()));
-  const bool is_robot = request.to.starts_with(access::kRobotPrefix);
-  if (is_robot && std::ranges::count(rule.may, "admin") > 0)
-    co_return fail(Code::kInvalidArgument, "a robot cannot have admin, with which it could renew its token");
-  if (std::ranges::count(rule.may, "admin") > 0 && rule.repositories.front() != "**" &&
-      !access::is_delegable(rule.repositories.front()))
-    co_return fail(Code::kInvalidArgument, "grant admin on 'PREFIX/**' or on '**'");
-  KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
-  const Directory directory = Directory::of(settings);
+  const config::AccessRule rule{{request.repositories}, {request.to}, policy::may_of(request.may)};
+  KR_CO_TRY(const std::string name, policy::rule_row(rule));
+  const policy::Author author = access::author_of(deps->gate, head);
+  KR_CO_CHECK(policy::check_new(rule, author));
   KR_CO_CHECK(co_await deps->gate->store_first_rules(deps->metadata->settings()));
   const auto change = [&rule](std::vector<std::string>& may) -> Result<> {
     take_out(may, rule.may);
@@ -258,7 +222,7 @@ net::Task<Saved> grant(Shared deps, const RequestHead& head, Permissions::Rule r
   };
   KR_CO_CHECK(co_await change_rule(deps, name, change));
   KR_CO_TRY(Saved answer, co_await behind(deps));
-  warn_if_unknown(*deps, directory, rule.to.front(), answer);
+  answer.warning = policy::warning_about(rule.to.front(), *deps->policy->snapshot(), author);
   co_return answer;
 }
 
@@ -275,10 +239,10 @@ std::string narrower_grants(const RightsDeps& deps, const RequestHead& head, con
 }
 
 net::Task<Saved> revoke(Shared deps, const RequestHead& head, Permissions::Rule request) {
-  config::AccessRule rule{{request.repositories}, {request.to}, Directory::may_of(request.may)};
+  config::AccessRule rule{{request.repositories}, {request.to}, policy::may_of(request.may)};
   const bool is_all = rule.may.empty();
   if (is_all) rule.may = {"list"};  // any, to name it by
-  KR_CO_TRY(const std::string name, Directory::rule(rule));
+  KR_CO_TRY(const std::string name, policy::rule_row(rule));
   KR_CO_CHECK(http::check_admin(head, rule.repositories.front()));
   const std::string narrower = is_all ? narrower_grants(*deps, head, rule) : "";
   const auto change = [&](std::vector<std::string>& may) -> Result<> {
@@ -310,28 +274,46 @@ net::Task<Saved> revoke(Shared deps, const RequestHead& head, Permissions::Rule 
 
 // ---- to be seen
 
+std::vector<api::Directory::User> users_of(const access::Gate& gate, const policy::Snapshot& snapshot,
+                                           const std::map<std::string, api::Directory::Member>& members) {
+  std::map<std::string, std::string> sources;
+  for (const std::string& name : gate.users_of_file()) sources[name] = "access.htpasswd";
+  for (const policy::EntryPtr& entry : snapshot.all<config::User>())
+    if (std::string& source = sources[entry->as<config::User>().name]; source.empty() || entry->source.replaces_file)
+      source = entry->source.str();
+  std::vector<api::Directory::User> users;
+  for (const auto& [name, source] : sources) {
+    const auto member = members.find("user:" + name);
+    users.push_back(
+        {name, member == members.end() ? Strings() : member->second.groups, source, gate.is_disabled("user:" + name)});
+  }
+  return users;
+}
+
 net::Task<api::Directory> list(Shared deps, const RequestHead& head) {
-  KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
-  const Directory directory = Directory::of(settings);
+  KR_CO_TRY(const auto snapshot, co_await current_rights(deps));
   api::Directory all;
   const bool sees_all = may(head, http::Verb::kAdmin, "**");
-  auto rules = directory.has_only_rules() ? std::vector<config::AccessRule>() : deps->gate->first_rules();
-  std::ranges::copy(directory.rules(), std::back_inserter(rules));
-  for (const config::AccessRule& rule : rules)
-    if (sees_all || may(head, http::Verb::kAdmin, rule.repositories.front()))
-      all.rules.push_back({rule.to.front(), rule.repositories.front(), rule.may});
+  const auto add_rule = [&](const config::AccessRule& rule, const policy::Source& source) {
+    if (may(head, http::Verb::kAdmin, rule.repositories.front()) || sees_all)
+      all.rules.push_back({rule.to.front(), rule.repositories.front(), rule.may, source.str()});
+  };
+  if (std::ranges::count(*snapshot->rights(), std::string(metadata::kOnlyRules.prefix), &metadata::Setting::name) == 0)
+    for (const config::AccessRule& rule : deps->gate->first_rules()) add_rule(rule, {});
+  for (const policy::EntryPtr& entry : snapshot->all<config::AccessRule>())
+    add_rule(entry->as<config::AccessRule>(), entry->source);
+
   const bool wants_groups = head.query("groups") == "true";
-  for (auto [who, of] : directory.groups()) {
-    std::erase_if(of, [&](const std::string& group) {
-      return !sees_all && !(wants_groups && may(head, http::Verb::kAdmin, group.substr(group.find(':') + 1) + "/**"));
-    });
-    if (!of.empty()) all.groups.push_back({who, std::move(of)});
+  std::map<std::string, api::Directory::Member> members;
+  for (const policy::EntryPtr& entry : snapshot->all<config::GroupMember>()) {
+    const auto& [group, who] = entry->as<config::GroupMember>();
+    if (!sees_all && !(wants_groups && may(head, http::Verb::kAdmin, group + "/**"))) continue;
+    api::Directory::Member& member = members.try_emplace(who, who).first->second;
+    member.groups.push_back("group:" + group);
+    member.sources.push_back(entry->source.str());
   }
-  if (!sees_all) co_return all;
-  for (const std::string& name : directory.users().names()) {
-    const auto groups = directory.groups().find("user:" + name);
-    all.users.push_back({name, groups == directory.groups().end() ? Strings() : groups->second});
-  }
+  for (const auto& [who, member] : members) all.groups.push_back(member);
+  if (sees_all) all.users = users_of(*deps->gate, *snapshot, members);
   co_return all;
 }
 

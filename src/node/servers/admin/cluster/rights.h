@@ -9,6 +9,7 @@
 #include "http/router.h"
 #include "src/node/access/gate.h"
 #include "src/node/metadata/client.h"
+#include "src/node/policy/live.h"
 
 namespace kraken::admin {
 
@@ -16,6 +17,7 @@ struct StatusDeps;
 
 struct RightsDeps {
   metadata::Client* metadata = nullptr;
+  const policy::Live* policy = nullptr;
   access::Gate* gate = nullptr;  // null: nobody is asked who he is
   const StatusDeps* cluster = nullptr;
 };

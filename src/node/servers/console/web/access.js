@@ -24,9 +24,11 @@ const SECTIONS = [
   })],
   ["Users", RIGHTS, [needsLogins, needsAdmin], ({users}) => [
     entries(users, {User: subject, Groups: user => list(user.groups)}),
-    footnote(prose("Those who log in through `access.htpasswd`, a certificate or an identity provider need no entry here.")),
+    footnote(prose("Those who log in with a certificate or through an identity provider need no entry here.")),
   ]],
-  ["Groups", RIGHTS, [needsLogins], ({groups}) => entries(groups, {Member: one => strong(one.who), Groups: one => list(one.groups)})],
+  ["Groups", RIGHTS, [needsLogins], ({groups}) => entries(
+    groups.flatMap(({who, groups, sources}) => groups.map((group, i) => ({who, group, source: sources?.[i]}))),
+    {Member: one => strong(one.who), Group: one => one.group})],
   ["Robot tokens", "/rights/tokens", [needsLogins], ({tokens}) => entries(tokens, {
     Name: subject,
     May: token => list(token.may),

@@ -13,7 +13,9 @@
 #include "src/node/access/directory.h"
 #include "src/node/access/founding/administrator.h"
 #include "src/node/access/founding/renewal.h"
+#include "src/node/policy/rights_rows.h"
 #include "tests/unit/src/node/metadata/meddling_port.h"
+#include "tests/unit/src/node/policy/snapshots.h"
 #include "tests/unit/temporary_folder.h"
 
 namespace kraken::access {
@@ -243,7 +245,7 @@ class AdministratorTest : public ::testing::Test {
     return net::block_on(loop_.executor(), std::move(task)).value();
   }
   void create() { ASSERT_TRUE(net::block_on(loop_.executor(), create_administrator(settings_, file_, pool_))); }
-  Directory stored() { return Directory::of(wait(settings_.list(metadata::kRightsPrefix))); }
+  Directory stored() { return Directory::of(policy::test::snapshot_of(wait(settings_.list(metadata::kRightsPrefix)))); }
 
   const kraken::test::TemporaryFolder folder_;
   const std::filesystem::path file_ = folder_.path() / "admin.password";
@@ -267,7 +269,7 @@ TEST_F(AdministratorTest, WhatAnOperatorChangedStaysChanged) {
   EXPECT_THAT(grant.may, ::testing::ElementsAre("overwrite", "delete", "admin"));
 
   std::filesystem::remove(file_);
-  wait(settings_.erase(Directory::rule(grant).value()));
+  wait(settings_.erase(policy::rule_row(grant).value()));
   create();
   EXPECT_TRUE(stored().rules().empty());
 

@@ -6,6 +6,7 @@
 #include "src/core/base64.h"
 #include "src/net/loop.h"
 #include "tests/unit/src/net/authority.h"
+#include "tests/unit/src/node/policy/snapshots.h"
 #include "tests/unit/temporary_folder.h"
 
 namespace kraken::access {
@@ -30,7 +31,19 @@ class GateTest : public ::testing::Test {
                      {{"**"}, {"group:agents"}, {"pull"}},
                      {{"**"}, {"user:root"}, {"admin"}}};
     gate_ = Gate::open(access_, node_, pool_).value();
-    gate_->share(Directory::of({}));
+    file_.access = access_;
+    share({});
+  }
+
+  /// The rules of the configuration reach the gate through the policy, as in a node.
+  void share(std::vector<metadata::Setting> rows) {
+    rows_ = std::move(rows);
+    gate_->share(Directory::of(policy::test::snapshot_of(rows_, file_)));
+  }
+  Result<> take(const config::Access& access) {
+    file_.access = access;
+    share(rows_);
+    return gate_->take(access);
   }
 
   static RequestHead ask(const std::string& repository, const std::string& authorization = "") {
@@ -62,6 +75,8 @@ class GateTest : public ::testing::Test {
   const kraken::test::TemporaryFolder folder_;
   net::test::Authority authority_{folder_.path()};
   const std::shared_ptr<const net::Certificates> node_ = authority_.certify("a");
+  config::NodeConfig file_;
+  std::vector<metadata::Setting> rows_;
   config::Access access_;
   net::Loop loop_;
   net::FilePool pool_{1, 16};
@@ -129,7 +144,7 @@ TEST_F(GateTest, ATokenGivesNoRightAndNoMoreThanItSays) {
 TEST_F(GateTest, WhatIsTakenAwayEndsAtOnce) {
   const std::string token = bearer("alice:geheim", {"repository:team-a/x:pull"});
   access_.rules.erase(access_.rules.begin());
-  ASSERT_TRUE(gate_->take(access_));
+  ASSERT_TRUE(take(access_));
   EXPECT_EQ(status(ask("team-a/x", token), Need::right(Verb::kPull)), 403);
   authority_.write("users", "# nobody\n");
   gate_->refresh();
@@ -138,24 +153,24 @@ TEST_F(GateTest, WhatIsTakenAwayEndsAtOnce) {
   // What cannot be read changes nothing, and nobody is let in by switching all off.
   authority_.write("users", "alice:geheim");
   gate_->refresh();
-  ASSERT_TRUE(gate_->take({}));
+  ASSERT_TRUE(take({}));
   EXPECT_EQ(status(ask("team-a/x"), Need::right(Verb::kPull)), 401);
 }
 
 TEST_F(GateTest, TheClustersOwnUsersAndRightsCountToo) {
   EXPECT_EQ(status(ask("team-b/x", basic("bob:geheim")), Need::right(Verb::kPull)), 401);
-  gate_->share(Directory::of({{"access/group/team-b user:bob", ""},
-                              {"access/rule/group:team-b team-b/**", "pull"},
-                              {"access/user/alice", "$2b$04$" + std::string(53, 'a')},
-                              {"access/user/bob", kHash}}));
+  share({{"access/group/team-b user:bob", ""},
+         {"access/rule/group:team-b team-b/**", "pull"},
+         {"access/user/alice", "$2b$04$" + std::string(53, 'a')},
+         {"access/user/bob", kHash}});
   EXPECT_EQ(status(ask("team-b/x", basic("bob:geheim")), Need::right(Verb::kPull)), 200);
   EXPECT_EQ(status(ask("team-b/x", basic("bob:geheim")), Need::right(Verb::kPush)), 403);
   EXPECT_EQ(status(ask("team-a/x", basic("alice:geheim")), Need::right(Verb::kPull)), 200)
       << "the file's password counts";
   const std::string token = bearer("bob:geheim", {"repository:team-b/x:pull"});
-  ASSERT_TRUE(gate_->take(access_)) << "the configuration again";
+  ASSERT_TRUE(take(access_)) << "the configuration again";
   EXPECT_EQ(status(ask("team-b/x", token), Need::right(Verb::kPull)), 200);
-  gate_->share(Directory::of({}));
+  share({});
   EXPECT_EQ(status(ask("team-b/x", token), Need::right(Verb::kPull)), 401);
 }
 
@@ -163,9 +178,10 @@ class FirstRulesTest : public GateTest {
  protected:
   FirstRulesTest() {
     without_rules_.rules.clear();
+    file_.access = without_rules_;
     gate_ = Gate::open(without_rules_, node_, pool_).value();
     gate_->set_first_rules({{{"**"}, {"group:users"}, {"push"}}});
-    gate_->share(Directory::of({}));
+    share({});
   }
   int push() { return status(ask("a/x", basic("alice:geheim")), Need::right(Verb::kPush)); }
 
@@ -174,23 +190,23 @@ class FirstRulesTest : public GateTest {
 
 TEST_F(FirstRulesTest, ApplyUntilTheyAreStored) {
   EXPECT_EQ(push(), 200);
-  gate_->share(Directory::of({{"access/rule/group:agents **", "pull"}}));
+  share({{"access/rule/group:agents **", "pull"}});
   EXPECT_EQ(push(), 200) << "only some of them are stored";
-  gate_->share(Directory::of({{"access/only-rules", ""}}));
+  share({{"access/only-rules", ""}});
   EXPECT_EQ(push(), 403);
 }
 
 TEST_F(FirstRulesTest, DoNotReturnWithAConfigurationThatHasLostItsRules) {
-  ASSERT_TRUE(gate_->take(access_));
+  ASSERT_TRUE(take(access_));
   EXPECT_EQ(push(), 403);
-  ASSERT_TRUE(gate_->take(without_rules_));
+  ASSERT_TRUE(take(without_rules_));
   EXPECT_EQ(push(), 403);
   EXPECT_TRUE(gate_->first_rules().empty());
 }
 
 TEST_F(GateTest, WithoutAnyRuleNobodyHasAPermission) {
   access_.rules.clear();
-  ASSERT_TRUE(gate_->take(access_));
+  ASSERT_TRUE(take(access_));
   EXPECT_EQ(status(ask("team-a/x", basic("alice:geheim")), Need::right(Verb::kPull)), 403);
 }
 
@@ -253,7 +269,7 @@ TEST_F(GateTest, CachedTokensEndWithTheirSigner) {
   EXPECT_EQ(status(ask("r"), Need::a_node(), shown("kraken://test/node/a")), 401);
   node_->trust().set_nodes({"a", "b"});
   EXPECT_EQ(pull(), 200);
-  gate_->share(Directory::of({{"access/revoked-name/node/a", "9000000000"}}));
+  share({{"access/revoked-name/node/a", "9000000000"}});
   EXPECT_EQ(pull(), 401);
 }
 
@@ -281,14 +297,14 @@ TEST_F(GateTest, AdminOnAPatternMakesATeamAdministrator) {
   EXPECT_EQ(status(ask("r", basic("alice:geheim")), Need::a_team_admin()), 403);
   access_.rules.push_back({{"team-a/**"}, {"user:alice"}, {"admin"}});
   EXPECT_TRUE(config::has_pattern_admin(access_.rules));
-  ASSERT_TRUE(gate_->take(access_));
+  ASSERT_TRUE(take(access_));
   EXPECT_EQ(status(ask("r", basic("alice:geheim")), Need::a_team_admin()), 200);
   EXPECT_TRUE(gate_->explain("user:alice", Verb::kPreheat, "team-a/app").is_allowed);
   EXPECT_EQ(status(ask("r", basic("root:geheim")), Need::a_node()), 200);
 }
 
 TEST_F(GateTest, ARobotGetsNoAdminThroughAGroup) {
-  gate_->share(Directory::of({{"access/group/ops robot:ci", "", 1}, {"access/rule/group:ops **", "admin,pull", 1}}));
+  share({{"access/group/ops robot:ci", "", 1}, {"access/rule/group:ops **", "admin,pull", 1}});
   EXPECT_TRUE(gate_->explain("robot:ci", Verb::kPull, "base/debian").is_allowed);
   EXPECT_FALSE(gate_->explain("robot:ci", Verb::kAdmin, "base/debian").is_allowed);
 }

@@ -5,6 +5,7 @@
 #include "src/api/registry.h"
 #include "src/api/table.h"
 #include "src/node/access/directory.h"
+#include "tests/unit/src/node/policy/snapshots.h"
 
 namespace kraken::access {
 namespace {
@@ -22,7 +23,8 @@ TEST(Review, HasStableBytes) {
        {R"({"allowed":true,"listable":["a/**"]})", R"({"allowed":false,"body":"no","headers":{"A":"b"},"status":403})"})
     EXPECT_EQ(message_text(ReviewResult::of(parse_message<api::AccessVerdict>(text).value()).message()), text);
 
-  const auto rows = Directory::of({{"access/revoked-key/ab", ""}, {"access/revoked-name/agent/app1", "1800000000"}});
+  const auto rows = Directory::of(
+      policy::test::snapshot_of({{"access/revoked-key/ab", ""}, {"access/revoked-name/agent/app1", "1800000000"}}));
   const char* const trust = R"({"keys":["ab"],"names":{"agent/app1":1800000000},"nodes":["origin0"]})";
   EXPECT_EQ(message_text(TrustUpdate{rows.revocations(), {"origin0"}}), trust);
   EXPECT_EQ(parse_message<TrustUpdate>(trust).value().revocations, rows.revocations());

@@ -83,7 +83,8 @@ TEST_F(QuotasTest, ASlowScanIsReusedOnlyUntilManifestsAreDeleted) {
   metadata::Client client(slow, port_.shards(), port_.blocks);
   metadata::SettingsFollower followed;
   peers::test::ScriptedNodes nodes;
-  Service service({client, followed, port_.blocks, nullptr, nullptr, {nodes, nullptr}}, port_.rows());
+  policy::Live live({}, followed, client.settings(), port_.rows());
+  Service service({client, followed, live, port_.blocks, nullptr, nullptr, {nodes, nullptr}}, port_.rows());
   UsageReporter reporter(service, nodes);
   const http::RequestHead head{};
   const auto untagged = [&] {

@@ -21,7 +21,6 @@ TEST(Robots, ARotationOverlapsAndRestartsTheLifetime) {
   EXPECT_TRUE(robots.use(second, start + 18h));
   EXPECT_EQ(robots.use(second, start + 19h).error().code, Code::kDenied);
   EXPECT_EQ(robots.take_uses().at("ci"), "2024-10-04");
-  EXPECT_EQ(robots.expired_before(start + 20h).size(), 1U);
   robots.set("ci", std::nullopt);
   EXPECT_EQ(robots.use(second, start).error().code, Code::kNotFound);
 }

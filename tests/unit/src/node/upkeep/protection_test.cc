@@ -2,16 +2,19 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/unit/src/node/policy/snapshots.h"
+
 namespace kraken::tasks {
 namespace {
 
 TEST(Protection, IsOfTheWholeTagAndAddsUpOverTheRules) {
-  const auto protection =
-      Protection::make({{{"prod/**"}, "v[0-9]+", true, false}, {{"prod/*", "base"}, "v1", false, true}});
-  ASSERT_TRUE(protection);
+  config::NodeConfig file;
+  file.protect = {{{"prod/*", "base"}, "v1", false, true}};
+  const auto protection = Protection::from(
+      policy::test::snapshot_of({{"policy/protect/prod/** v[0-9]+", "document prod\noverwrite"}}, file));
   const auto of = [&](std::string_view repository, std::string_view tag) {
-    const auto from = protection->of(Repository::parse(repository).value(),
-                                     tag.empty() ? std::nullopt : std::optional(TagName::parse(tag).value()));
+    const auto from = protection.of(Repository::parse(repository).value(),
+                                    tag.empty() ? std::nullopt : std::optional(TagName::parse(tag).value()));
     return std::pair(from.from_overwrite, from.from_delete);
   };
   EXPECT_EQ(of("prod/app", "v1"), std::pair(true, true));

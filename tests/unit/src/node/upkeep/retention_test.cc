@@ -14,6 +14,7 @@
 #include "src/node/upkeep/repository_removal.h"
 #include "tests/unit/clocks.h"
 #include "tests/unit/src/node/metadata/fake_port.h"
+#include "tests/unit/src/node/policy/snapshots.h"
 
 namespace kraken::tasks {
 namespace {
@@ -69,7 +70,9 @@ class RetentionTest : public ::testing::Test {
   }
 
   Retention retention(std::vector<config::RetentionRule> rules) {
-    return {RetentionRules::make(rules).value(), catalog_};
+    config::NodeConfig file;
+    file.retention = std::move(rules);
+    return {policy::fixed(RetentionRules::from(policy::test::snapshot_of({}, file))), catalog_};
   }
   /// What goes of all shards, by name.
   std::vector<std::string> plan(const Retention& retention) {

@@ -46,7 +46,7 @@ class JobsTest : public ::testing::Test {
     auto node = std::make_unique<JobNode>(label, client_, loop_, clock_);
     node->scheduler.add({.kind = "sweep",
                          .first = 24h,
-                         .settings = settings,
+                         .settings = [this, settings] { return settings + reloaded_; },
                          .why_paused = [this] { return paused_; },
                          .job = std::bind_front(&JobsTest::sweep, this)});
     for (std::uint32_t i = 0; i < 2; ++i) node->leadership.set(client_.shards().at(i), true);
@@ -83,7 +83,7 @@ class JobsTest : public ::testing::Test {
   int sweeps_ = 0;
   bool cancels_ = false;
   std::optional<ShardId> broken_;
-  std::string paused_;
+  std::string paused_, reloaded_;
 };
 
 TEST(Backoff, DoublesUpToItsLimit) {

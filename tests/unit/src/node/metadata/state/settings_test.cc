@@ -64,5 +64,16 @@ TEST(Pulled, StaysWithTheTagAndGoesWithIt) {
   EXPECT_TRUE(world.ask(ListPulled{repository(), ""}).tags.empty());
 }
 
+TEST(Settings, SeveralChangeTogetherOrNotAtAll) {
+  World world;
+  world.shard = kSystemShard;
+  const std::uint64_t first = world.apply(PutSettings{{{"a", "1", 0}, {"b", "1", 0}}}).index;
+  EXPECT_EQ(world.apply(PutSettings{{{"a", "2", first}, {"b", "2", 0}}}).refusal, Refusal::kRevision);
+  EXPECT_EQ(world.apply(PutSettings{{{"a", "2", first}, {"", "2", {}}}}).refusal, Refusal::kMalformed);
+  EXPECT_TRUE(world.apply(PutSettings{{{"a", std::nullopt, first}, {"b", "2", first}}}).done())
+      << "nothing had changed";
+  EXPECT_TRUE(world.apply(PutSetting{"a", "3", 0}).done());
+}
+
 }  // namespace
 }  // namespace kraken::metadata::state::test

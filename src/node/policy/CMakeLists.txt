@@ -1,0 +1,1 @@
+kraken_directory(DEPS kraken_src_node_metadata kraken_src_registry)

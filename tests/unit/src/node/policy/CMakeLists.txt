@@ -1,0 +1,1 @@
+kraken_unit_test(unit_src_node_policy SOURCES plan_test.cc retention_test.cc DEPS kraken_src_node_upkeep)
