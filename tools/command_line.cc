@@ -398,7 +398,7 @@ std::optional<std::string> CommandLine::help_of(const std::vector<std::string>& 
     parents += (parents.empty() ? "" : " ") + app->get_name();
     app = below.front();
   }
-  return app == root_.get() ? std::nullopt : std::optional(app->help(parents));
+  return app == root_.get() && !words.empty() ? std::nullopt : std::optional(app->help(parents));
 }
 
 }  // namespace kraken::tools

@@ -32,7 +32,8 @@ class CommandLine {
   /// Runs the command, and prints its outcome. REQUIRES: `parse` has returned no exit code.
   ExitCode run();
 
-  /// Returns the help of the innermost command that the words name, skipping those that name none.
+  /// Returns the help of the innermost command that the words name, skipping those that name none. No words name the
+  /// program.
   std::optional<std::string> help_of(const std::vector<std::string>& words) const;
   const CLI::App& tree() const { return *root_; }
 

@@ -14,15 +14,14 @@ namespace kraken::tools {
 
 std::vector<HelpSection> help_sections() {
   std::vector<HelpSection> sections;
-  KR_HELP_SECTION("Set up and run", serve, daemon, config, from_env, zone, schema, runtime, unpack)
-  KR_HELP_SECTION("Images, models and files", transfer, catalog, repository, preheat, registry_import)
-  KR_HELP_SECTION("Monitor and diagnose", status, agents, health, top, events, doctor, explain_pull, explain_access,
-                  swarm, canary, tune, inspect, debug, help)
-  KR_HELP_SECTION("Storage and background work", gc, retention, cache, backend, replicate, job, task)
+  KR_HELP_SECTION("Everyday", serve, status, login, transfer, catalog, repository, preheat, where, policy, help)
+  KR_HELP_SECTION("Set up and run", daemon, config, from_env, zone, schema, runtime, unpack)
+  KR_HELP_SECTION("Monitor and diagnose", agents, health, top, events, doctor, explain_pull, explain_access, swarm,
+                  canary, tune, inspect, debug)
+  KR_HELP_SECTION("Storage and background work", gc, retention, cache, backend, registry_import, replicate, job, task)
   KR_HELP_SECTION("Change and recover a cluster", ring, rollout, rollout_next, rollout_check, heal, repair, backup)
-  KR_HELP_SECTION("Access control", login, user, grant, token, cert, cert_automation, cert_token, cert_revoke,
-                  cert_show)
-  KR_HELP_SECTION("Policy, quotas and blocks", policy, usage, block, where)
+  KR_HELP_SECTION("Access control", user, grant, token, cert, cert_automation, cert_token, cert_revoke, cert_show)
+  KR_HELP_SECTION("Quotas and blocks", usage, block)
   KR_HELP_SECTION("Other", testfs, routes, manual)
   return sections;
 }

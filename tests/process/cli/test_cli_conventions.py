@@ -23,6 +23,7 @@ def test_every_command_is_grouped_and_has_help(kraken):
     assert set(re.findall(r"^  (\w+)", other, re.MULTILINE)) == {"completion", "manual", "routes", "testfs", "version"}
     for words in (["user", "ls"], ["token", "list"], ["user", "rm"], ["token", "remove"], ["group", "ls"]):
         assert "--json" in output_of(kraken, *words, "--help").stdout, words
+    assert output_of(kraken, "help").stdout == output_of(kraken, "--help").stdout
     assert "--config" in output_of(kraken, "help", "node").stdout
     assert "Usage: kraken cache pin " in output_of(kraken, "help", "cache", "pin").stdout
     assert "Subcommands:" in output_of(kraken, "user", "lst").stderr

@@ -30,7 +30,7 @@ def test_tune_asks_never_lowers_a_limit_and_can_be_undone(kraken: str, tmp_path:
 
 
 def test_the_manual_lists_every_problem_code(kraken: str) -> None:
-    known = re.findall(r"(?m)^(\w+) +(page|ticket) ", run(kraken, "help").stdout)
+    known = re.findall(r"(?m)^(\w+) +(page|ticket) ", run(kraken, "help", "problems").stdout)
     documented = re.findall(r"(?m)^\| `(\w+)` \| (page|ticket) \|", (ROOT / "docs/reference/problems.md").read_text())
     assert known and sorted(known) == sorted(documented)
     assert run(kraken, "help", "nonsense").returncode == 5
