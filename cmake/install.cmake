@@ -18,6 +18,7 @@ install(FILES packaging/systemd/kraken-node.service packaging/systemd/kraken-age
   DESTINATION lib/systemd/system)
 install(FILES packaging/sysusers.conf DESTINATION lib/sysusers.d RENAME kraken.conf)
 install(FILES config/examples/node.yaml config/examples/agent.yaml DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
+install(DIRECTORY config/examples/services DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(FILES CHANGELOG.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(FILES deploy/helm/files/alerts.yml deploy/monitoring/prometheus.yml DESTINATION share/kraken/monitoring)
@@ -26,7 +27,7 @@ install(DIRECTORY deploy/monitoring/dashboards DESTINATION share/kraken/monitori
 # Listed by name, because a checkout may also hold a site's .env and keys there.
 set(from examples/distributed)
 install(DIRECTORY ${from}/scripts ${from}/cluster ${from}/test DESTINATION share/kraken/distributed USE_SOURCE_PERMISSIONS)
-install(FILES ${from}/.env.template ${from}/compose.yaml DESTINATION share/kraken/distributed)
+install(FILES ${from}/README.md ${from}/.env.template ${from}/compose.yaml DESTINATION share/kraken/distributed)
 install(FILES ${from}/compose/agent.yaml ${from}/compose/node.yaml ${from}/compose/nginx.conf ${from}/compose/prometheus.yml deploy/helm/files/alerts.yml
   DESTINATION share/kraken/distributed/compose)
 install(DIRECTORY deploy/helm DESTINATION share/kraken)

@@ -99,6 +99,9 @@ class Document {
              {"schema", schema_of<Member>(schemas)}});
       });
     }
+    if constexpr (api::HasFields<Body>)
+      operation["requestBody"] = {{"required", true},
+                                  {"content", content_of("application/json", schema_of<Body>(schemas))}};
     operation["responses"] = {
         {"200", {{"description", "Done"}, {"content", content_of("application/json", schema_of<Response>(schemas))}}},
         {"default",
@@ -139,6 +142,8 @@ std::string openapi_document() {
   all.add("removeMember", kPermissions.remove_member, "Remove a subject from a group", "", "name who");
   all.add("grant", kPermissions.grant, "Grant comma-separated permissions", "", "to repositories may");
   all.add("revoke", kPermissions.revoke, "Revoke permissions, or without `may` all", "", "to repositories");
+  all.add("applyPolicy", kTeams.apply_policy, "Apply or remove policy documents, all or none");
+  all.add("exportPolicy", kTeams.export_policy, "Export the policy documents, and list all entries");
   all.add("listTokens", kTeams.tokens, "List robot tokens");
   all.add("createToken", kTeams.create_token, "Create a robot token", "name may on ttl", "name may on");
   all.add("rotateToken", kTeams.rotate_token, "Give a robot token a new secret", "name ttl overlap", "name");
@@ -146,12 +151,11 @@ std::string openapi_document() {
   all.add("getUsage", kTeams.usage, "Show storage, quotas and the last hour's pushes", "repositories");
   all.add("setQuota", kTeams.set_quota, "Set a quota, such as 500GB", "", "repositories size");
   all.add("deleteQuota", kTeams.remove_quota, "Remove a quota", "repositories", "repositories");
-  all.add("listRetentionRules", kTeams.retention_rules, "List the stored retention rules");
+  all.add("listRetentionRules", kTeams.retention_rules, "List the retention rules");
   all.add("setRetentionRule", kTeams.set_retention, "Store a retention rule, or with `replace` change one");
   all.add("deleteRetentionRule", kTeams.remove_retention, "Remove a stored retention rule", "repositories");
   all.add("listPreheats", kPreheat.list, "List recent preheat jobs");
-  all.add("startPreheat", kPreheat.start, "Start a preheat job")["requestBody"] = {
-      {"required", true}, {"content", content_of("application/json", schema_of<api::PreheatRequest>(all.schemas))}};
+  all.add("startPreheat", kPreheat.start, "Start a preheat job");
   all.add("getPreheat", kPreheat.get, "Show a preheat job");
   all.add("cancelPreheat", kPreheat.cancel, "Cancel a preheat job");
   const Json document{

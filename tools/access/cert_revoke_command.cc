@@ -90,7 +90,8 @@ Commands cert_revoke_commands() {
   return {command<run_revoke, RevokeArguments>(
       "cert revoke", "Revoke certificates, including on open connections",
       "Examples:\n  kraken cert revoke agent:app1\n  kraken cert revoke pki/ci/client.cert\n\n"
-      "Requires authentication to be enabled. A revocation is permanent; issue a new certificate to restore access.")};
+      "Requires authentication to be enabled. An agent's name stays revoked until its certificates have\n"
+      "expired. Other revocations are permanent; issue a new certificate to restore access.")};
 }
 
 }  // namespace kraken::tools

@@ -129,7 +129,7 @@ struct PushArguments {
         .required();
     options
         .add("image", to, arg::kText,
-             "Destination: [http://]HOST[:15000]/REPOSITORY:TAG, or /REPOSITORY:TAG to use --host")
+             "Destination: [http://]HOST:5000/REPOSITORY:TAG, or /REPOSITORY:TAG to use --host")
         .required();
     options
         .add("--include", selection.include, arg::kPattern,

@@ -208,8 +208,7 @@ def test_services_follow_a_document_and_need_their_secrets_after_a_restore(site,
     for server in (upstream, listener):
         site.cleanup.callback(server.close)
     upstream.login("red")
-    cached = Image("cached", 100)
-    upstream.blobs[cached.digest], upstream.tags["red"] = cached.manifest, cached.digest
+    upstream.image("red", [b"layer"])
     replica = site.cleanup.enter_context(Production(kraken, nodes=1, agents=0)).start()
     services = {
         "name": "site",
@@ -251,7 +250,7 @@ def test_services_follow_a_document_and_need_their_secrets_after_a_restore(site,
 
     assert site.cli("apply", "--remove", "site", "--remove", "red").returncode == 0
     assert [mirrored(node) for node in site.nodes] == [404] * 3 and site.cli("apply", "--remove", "red").returncode == 5
-    assert site.push(basic("ci", SECRET * 6), "red/app", "third", cached).status == 401
+    assert site.push(basic("ci", SECRET * 6), "red/app", "third", Image(3, 100)).status == 401
     assert site.ask(site.node, "GET", "/v2/red/app/manifests/second", WRITER).status == 200
     everything = site.must("events") + json.dumps(site.audit_records()) + "".join(node.log_text() for node in site.nodes)
     for secret in (SECRET, "Bearer word", password_of("red"), PASSWORD):

@@ -40,6 +40,8 @@ class PrivateRegistry(Upstream):
             return self.reply(exchange, 200, json.dumps({"token": token}).encode(), {}, with_body)
         owner = path[2]
         is_public = owner == "public" and (self.scheme == "Basic" or shown in self.teams)
+        if not owner and self.teams.get(shown, "nobody") != "nobody":  # the check of a login
+            return super().answer(exchange, with_body)
         if not is_public and self.teams.get(shown) != owner and "" not in self.refusals:
             return self.reply(exchange, 401, b"", {"WWW-Authenticate": f'{self.scheme} realm="{self.url}/token",service="private"'}, with_body)
         if owner in self.tags and path[-1] not in (owner, self.tags[owner]) and path[-1].encode() not in self.blobs[self.tags[owner]]:

@@ -106,6 +106,15 @@ TEST_F(JobsTest, ChangedSettingsWaitForTheFirstDelayAgain) {
   EXPECT_EQ(sweeps_after(1h, *boot("a", "changed")), 2);
 }
 
+TEST_F(JobsTest, ReloadedSettingsWaitForTheFirstDelayAgain) {
+  const auto node = boot();
+  EXPECT_EQ(sweeps_after(24h, *node), 2);
+  reloaded_ = "changed";
+  EXPECT_EQ(sweeps_after(0h, *node), 0);
+  EXPECT_EQ(sweeps_after(23h, *node), 0);
+  EXPECT_EQ(sweeps_after(1h, *node), 2);
+}
+
 TEST_F(JobsTest, ANewLeaderRunsOnlyWhatIsLeft) {
   const auto first = boot("a"), second = boot("b");
   first->leadership.set(ShardId(2), false);
