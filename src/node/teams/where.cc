@@ -173,8 +173,8 @@ class Search {
       if (has_it) found_.agents.push_back(title);
       states[title] = !responses[i] ? "no answer" : has_it ? "cached" : "not cached";
     }
-    if (sees_all_)
-      for (const std::string& agent : pullers.fleet.missing()) found_.unanswered.push_back(agent + ": missing");
+    if (!sees_all_) pullers.fleet.absent = AgentFinder(pullers.fleet.absent).of(pullers.pulls);
+    for (const std::string& agent : pullers.fleet.missing()) found_.unanswered.push_back(agent + ": missing");
     // The agents of a node that does not answer may well be running.
     const std::string_view absent = pullers.fleet.unanswered.empty() ? "not running" : "no answer";
     for (HostPull& pull : pullers.pulls) {
