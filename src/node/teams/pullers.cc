@@ -58,7 +58,7 @@ net::Task<> add_recorded(Context& context, std::vector<Digest> manifests, std::f
     }
   }
   for (auto& [host, pull] : latest) found.pulls.push_back(std::move(pull));
-  std::ranges::stable_sort(found.pulls, std::greater(), &HostPull::time);
+  std::ranges::sort(found.pulls, std::greater(), &HostPull::time);
   if (cut)
     found.incomplete.push_back(
         fmt::format("the record has reached its limit of {} pulls per shard, so some up to {} were dropped",
