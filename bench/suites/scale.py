@@ -1,13 +1,12 @@
 """Large fleets and large hosts."""
 
 import dataclasses
-import json
 import time
 from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor
 
-from bench.clients import BLOB_BYTES, TRACKER_PORT, escape
+from bench.clients import ADMIN_PORT, BLOB_BYTES, TRACKER_PORT, escape
 from bench.clusters import settle
 from bench.context import Context
 from bench.figure import Figure
@@ -87,7 +86,7 @@ def pull_record(context: Context) -> Iterator[Figure]:
             pulls = sum(number for player in players for (kind, _), number in player.result().items() if kind == "pulls")
             figures = {name: (sum(node.metric(name) for node in cluster.nodes) - before[name]) / pulls for name in names}
             if binary == context.kraken:
-                found = json.loads(cluster.run("where", f"{image.REPOSITORY}:v1", "-o", "json").stdout)
+                found = request("GET", cluster.nodes[0].host, ADMIN_PORT, f"/where?digest={image.REPOSITORY}:v1", timeout=90).json()
                 figures["hosts"] = sum(bool(pull["host"]) for pull in found["pulls"])
             return figures
 
