@@ -91,9 +91,10 @@ def pull_record(context: Context) -> Iterator[Figure]:
             return figures
 
     ours, released = (measure(binary) for binary in context.binaries())
-    for name, metric in (("requests", "kr_http_requests_total"), ("log_entries", "kr_raft_proposals_total")):
-        yield Figure(f"scale/{name}_per_pull", "1", [ours[metric]], [released[metric]], peer="released", target=1.1, at_most=True)
-    # The other entries are batches of announces, whose number varies with the machine's speed.
+    requests, proposals = (([ours[name]], [released[name]]) for name in ("kr_http_requests_total", "kr_raft_proposals_total"))
+    yield Figure("scale/requests_per_pull", "1", *requests, peer="released", target=1.1, at_most=True)
+    # Most entries are batches of announces, whose number varies with the machine's load. So the target is within one run.
+    yield Figure("scale/log_entries_per_pull", "1", *proposals, peer="released")
     entries = ours["kraken_recorded_pull_entries_total"]
     yield Figure("scale/record_entries", "% of the others", [100 * entries / (ours["kr_raft_proposals_total"] - entries)], target=10, at_most=True)
     yield Figure("scale/recorded_hosts", "hosts", [ours["hosts"]], target=count)

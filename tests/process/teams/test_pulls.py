@@ -68,7 +68,9 @@ def test_the_hosts_that_pulled_an_image_are_found(kraken: str) -> None:
         assert tags == {"unused": None, "v1": site.report("tag", "get", "team-a/app:v1")["last_pulled"]} and tags["v1"]
 
         def events() -> list[dict[str, Any]]:
-            return [event for event in site.webhook.events if event["action"] == "pull" and event["request"].get("agent") == "agent2" and "tag" in event["target"]]
+            return [
+                event for event in site.webhook.events if event["action"] == "pull" and event["request"].get("agent") == "agent2" and "tag" in event["target"]
+            ]
 
         wait_for(events, 20, "the webhook hears of the pull")
         target, request = events()[0]["target"], events()[0]["request"]

@@ -40,6 +40,7 @@ const char* notation(const TaskKey& /*part*/) { return " due:time index:u64 ordi
 const char* notation(const InfoHash& /*part*/) { return " infohash:20"; }
 const char* notation(const PeerId& /*part*/) { return " peer id:20"; }
 const char* notation(std::uint8_t /*part*/) { return " u8"; }
+const char* notation(std::uint64_t /*part*/) { return " u64"; }
 
 /// One line for each text, with the tables and kinds of setting for which `text_of` gives it. Empty: no line.
 std::string grouped_by(auto text_of) {
