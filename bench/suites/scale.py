@@ -1,6 +1,7 @@
 """Large fleets and large hosts."""
 
 import dataclasses
+import json
 import time
 from collections import Counter
 from collections.abc import Iterator
@@ -108,7 +109,7 @@ def inventory(context: Context) -> Iterator[Figure]:
         settle(cluster.start())
 
         def report_all() -> None:
-            for number in range(AGENTS):
+            for number in range(context.options.agents):
                 agent = {"name": f"agent{number}", "address": f"127.2.{number // 250}.{number % 250 + 1}", "port": 16002, "health": health}
                 node = cluster.nodes[number % len(cluster.nodes)]
                 assert request("POST", node.host, TRACKER_PORT, "/agents", json.dumps(agent), keep_alive=True).status == 200
@@ -116,7 +117,7 @@ def inventory(context: Context) -> Iterator[Figure]:
         def seconds(*options: str) -> float:
             start = time.monotonic()
             done = cluster.run("agents", *options)
-            assert done.returncode == 0 and f"0.7.0 ({AGENTS})" in done.stdout, done
+            assert done.returncode == 0 and f"0.7.0 ({context.options.agents})" in done.stdout, done
             return time.monotonic() - start
 
         report_all()
@@ -125,7 +126,7 @@ def inventory(context: Context) -> Iterator[Figure]:
         for node in cluster.nodes:
             node.stop()
         stored = sum(node.bytes_in("**/agents.json") for node in cluster.nodes)
-    yield Figure("scale/stored_per_agent", "bytes", [stored / AGENTS], target=500, at_most=True)
+    yield Figure("scale/stored_per_agent", "bytes", [stored / context.options.agents], target=500, at_most=True)
 
 
 def threads(context: Context) -> Iterator[Figure]:
