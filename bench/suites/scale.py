@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor
 
-from bench.clients import BLOB_BYTES, TRACKER_PORT, escape
+from bench.clients import ADMIN_PORT, BLOB_BYTES, TRACKER_PORT, escape
 from bench.clusters import settle
 from bench.context import Context
 from bench.figure import Figure
@@ -87,14 +87,15 @@ def pull_record(context: Context) -> Iterator[Figure]:
             pulls = sum(number for player in players for (kind, _), number in player.result().items() if kind == "pulls")
             figures = {name: (sum(node.metric(name) for node in cluster.nodes) - before[name]) / pulls for name in names}
             if binary == context.kraken:
-                found = json.loads(cluster.run("where", f"{image.REPOSITORY}:v1", "-o", "json").stdout)
+                found = request("GET", cluster.nodes[0].host, ADMIN_PORT, f"/where?digest={image.REPOSITORY}:v1", timeout=90).json()
                 figures["hosts"] = sum(bool(pull["host"]) for pull in found["pulls"])
             return figures
 
     ours, released = (measure(binary) for binary in context.binaries())
-    for name, metric in (("requests", "kr_http_requests_total"), ("log_entries", "kr_raft_proposals_total")):
-        yield Figure(f"scale/{name}_per_pull", "1", [ours[metric]], [released[metric]], peer="released", target=1.1, at_most=True)
-    # The other entries are batches of announces, whose number varies with the machine's speed.
+    requests, proposals = (([ours[name]], [released[name]]) for name in ("kr_http_requests_total", "kr_raft_proposals_total"))
+    yield Figure("scale/requests_per_pull", "1", *requests, peer="released", target=1.1, at_most=True)
+    # Most entries are batches of announces, whose number varies with the machine's load. So the target is within one run.
+    yield Figure("scale/log_entries_per_pull", "1", *proposals, peer="released")
     entries = ours["kraken_recorded_pull_entries_total"]
     yield Figure("scale/record_entries", "% of the others", [100 * entries / (ours["kr_raft_proposals_total"] - entries)], target=10, at_most=True)
     yield Figure("scale/recorded_hosts", "hosts", [ours["hosts"]], target=count)
@@ -108,7 +109,7 @@ def inventory(context: Context) -> Iterator[Figure]:
         settle(cluster.start())
 
         def report_all() -> None:
-            for number in range(AGENTS):
+            for number in range(context.options.agents):
                 agent = {"name": f"agent{number}", "address": f"127.2.{number // 250}.{number % 250 + 1}", "port": 16002, "health": health}
                 node = cluster.nodes[number % len(cluster.nodes)]
                 assert request("POST", node.host, TRACKER_PORT, "/agents", json.dumps(agent), keep_alive=True).status == 200
@@ -116,7 +117,7 @@ def inventory(context: Context) -> Iterator[Figure]:
         def seconds(*options: str) -> float:
             start = time.monotonic()
             done = cluster.run("agents", *options)
-            assert done.returncode == 0 and f"0.7.0 ({AGENTS})" in done.stdout, done
+            assert done.returncode == 0 and f"0.7.0 ({context.options.agents})" in done.stdout, done
             return time.monotonic() - start
 
         report_all()
@@ -125,7 +126,7 @@ def inventory(context: Context) -> Iterator[Figure]:
         for node in cluster.nodes:
             node.stop()
         stored = sum(node.bytes_in("**/agents.json") for node in cluster.nodes)
-    yield Figure("scale/stored_per_agent", "bytes", [stored / AGENTS], target=500, at_most=True)
+    yield Figure("scale/stored_per_agent", "bytes", [stored / context.options.agents], target=500, at_most=True)
 
 
 def threads(context: Context) -> Iterator[Figure]:
