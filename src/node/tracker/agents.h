@@ -50,7 +50,8 @@ class Agents {
   };
   struct Hour {
     PullTotals totals;
-    Duration counted;  // for this long, nothing is lacking
+    Duration counted;                    // for this long, nothing is lacking
+    std::uint64_t uncounted_caches = 0;  // agents that do not say how many bytes they served
   };
 
   explicit Agents(const Clock& clock = system_clock()) : clock_(clock) {}
@@ -87,7 +88,7 @@ class Agents {
     admin::FleetAgent agent{};
     MonotonicTime at{};
     std::shared_ptr<const AgentHealth> health{};
-    bool is_running = false;     // this process has heard it, and it is not absent
+    bool is_running = false;    // this process has heard it, and it is not absent
     bool tells_pulled = false;  // otherwise its own last hour counts
   };
   using Key = std::pair<std::string, std::string>;  // name and address

@@ -33,8 +33,8 @@ class AgentInventory : public ::testing::Test {
     counters_ = {};
     inventory_.reset();
     agents_ = std::make_unique<Agents>();
-    inventory_ = std::make_unique<Inventory>(
-        Inventory::Deps{*agents_, nodes_, pool_, record(), [this] { return counters_; }});
+    inventory_ =
+        std::make_unique<Inventory>(Inventory::Deps{*agents_, nodes_, pool_, record(), [this] { return counters_; }});
   }
   void save(bool is_last) { EXPECT_TRUE(clock_.run(loop_.executor(), inventory_->save(is_last))); }
   AgentCounts review_after(Duration pause) {
@@ -48,8 +48,8 @@ class AgentInventory : public ::testing::Test {
     EXPECT_TRUE(agents_->hear({.name = name, .address = "x", .health = health, .pulled = pulled}, name));
   }
   void say_farewell(const std::string& name, const std::string& except = "", PullTotals pulled = {}) {
-    EXPECT_TRUE(
-        agents_->hear({.name = name, .address = "x", .leaves = true, .except = except, .pulled = pulled}, name, "self"));
+    EXPECT_TRUE(agents_->hear({.name = name, .address = "x", .leaves = true, .except = except, .pulled = pulled}, name,
+                              "self"));
   }
   /// `more` are further members of its record.
   void other_node_knows(const std::string& name, const std::string& address, const std::string& more) {
@@ -130,6 +130,10 @@ TEST_F(AgentInventory, AStoppedAgentCountsOnOneNode) {
   say_farewell("of-a-node-that-is-down");
   EXPECT_EQ(review_after(5min), (AgentCounts{{"stopped", 2}}));
   EXPECT_TRUE(inventory_->own().missing().empty());
+  clock_.advance(1s);
+  say_farewell("may-run-again-beside-a-silent-node");
+  nodes_.bodies.clear();
+  EXPECT_EQ(review_after(10s), (AgentCounts{{"stopped", 2}}));
 }
 
 TEST_F(AgentInventory, CountsACloneOnAnotherNodeAsAProblem) {
@@ -169,10 +173,13 @@ TEST_F(AgentInventory, TheLastHourOutlivesAgentsAndTheNode) {
 
 TEST_F(AgentInventory, AnAgentThatTellsOnlyItsOwnHourCountsOnceAndLimitsTheCoverage) {
   clock_.advance(2h);
-  const AgentHealth health{.uptime_s = 60, .last_hour = PullTotals{.served = 7}};
+  const AgentHealth health{.uptime_s = 60, .last_hour = PullTotals{.served = 7, .peer_bytes = 9}};
   for (int i = 0; i < 2; ++i) ASSERT_TRUE(agents_->hear({.name = "a", .address = "x", .health = health}));
-  EXPECT_EQ(inventory_->last_hour().totals.served, 7U);
+  EXPECT_EQ(inventory_->last_hour().totals, (PullTotals{.served = 7, .peer_bytes = 9, .served_bytes = 9}));
+  EXPECT_EQ(inventory_->last_hour().uncounted_caches, 1U);
   EXPECT_EQ(inventory_->last_hour().counted, 1min);
+  say_farewell("a");
+  EXPECT_EQ(inventory_->last_hour().counted, 0s);
 }
 
 TEST_F(AgentInventory, RoutineReportsNeedNoWrite) {
