@@ -51,6 +51,7 @@ Exit codes:
   6    corrupt data
   8    partly done: some hosts, images or attachments were left out
   9    a conditional write lost against another change
+  10   `apply --dry-run` found a difference
   70   disk failure in a running node; the node can be restarted
   141  standard output was closed (broken pipe))";
 
@@ -397,7 +398,7 @@ std::optional<std::string> CommandLine::help_of(const std::vector<std::string>& 
     parents += (parents.empty() ? "" : " ") + app->get_name();
     app = below.front();
   }
-  return app == root_.get() ? std::nullopt : std::optional(app->help(parents));
+  return app == root_.get() && !words.empty() ? std::nullopt : std::optional(app->help(parents));
 }
 
 }  // namespace kraken::tools

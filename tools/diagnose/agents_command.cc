@@ -30,7 +30,6 @@ struct AgentsArguments {
 };
 
 std::string agent_table(const std::vector<admin::AgentStatus>& agents) {
-  const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : text; };
   Rows rows{{"AGENT", "ADDRESS", "STATE", "VERSION", "ZONE", "CACHE", "LAST REPORT", "PROBLEM"}};
   for (const admin::AgentStatus& agent : agents)
     rows.push_back({agent.name, agent.address, agent.state, or_dash(agent.version), or_dash(agent.zone),

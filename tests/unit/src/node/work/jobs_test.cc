@@ -46,7 +46,7 @@ class JobsTest : public ::testing::Test {
     auto node = std::make_unique<JobNode>(label, client_, loop_, clock_);
     node->scheduler.add({.kind = "sweep",
                          .first = 24h,
-                         .settings = settings,
+                         .settings = [this, settings] { return settings + reloaded_; },
                          .why_paused = [this] { return paused_; },
                          .job = std::bind_front(&JobsTest::sweep, this)});
     for (std::uint32_t i = 0; i < 2; ++i) node->leadership.set(client_.shards().at(i), true);
@@ -83,7 +83,7 @@ class JobsTest : public ::testing::Test {
   int sweeps_ = 0;
   bool cancels_ = false;
   std::optional<ShardId> broken_;
-  std::string paused_;
+  std::string paused_, reloaded_;
 };
 
 TEST(Backoff, DoublesUpToItsLimit) {
@@ -104,6 +104,15 @@ TEST_F(JobsTest, ChangedSettingsWaitForTheFirstDelayAgain) {
   EXPECT_EQ(sweeps_after(24h, *boot()), 2);
   EXPECT_EQ(sweeps_after(23h, *boot("a", "changed")), 0);
   EXPECT_EQ(sweeps_after(1h, *boot("a", "changed")), 2);
+}
+
+TEST_F(JobsTest, ReloadedSettingsWaitForTheFirstDelayAgain) {
+  const auto node = boot();
+  EXPECT_EQ(sweeps_after(24h, *node), 2);
+  reloaded_ = "changed";
+  EXPECT_EQ(sweeps_after(0h, *node), 0);
+  EXPECT_EQ(sweeps_after(23h, *node), 0);
+  EXPECT_EQ(sweeps_after(1h, *node), 2);
 }
 
 TEST_F(JobsTest, ANewLeaderRunsOnlyWhatIsLeft) {
