@@ -1,5 +1,5 @@
 #pragma once
-// The section `access`: who logs in, and who may do what (docs/guides/authorization.md). Threads: plain values.
+// The section `access`: who logs in, and who may do what (docs/guides/access.md). Threads: plain values.
 
 #include <map>
 #include <optional>
@@ -56,6 +56,7 @@ struct Access {
   struct Audit {
     std::string file;
     bool required = false;
+    bool pulls = false;
   } audit;
   /// No YAML key: there are logins although none of `enabled`, `htpasswd`, `rules` and `issuers` was set (exposure.h).
   bool is_implied = false;

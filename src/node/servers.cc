@@ -49,8 +49,9 @@ Result<> Servers::open() {
   pause_relay_ =
       std::make_unique<PauseRelay>(external_.backends->pauses(), metadata_.nodes, runtime_.loops->at(0).executor());
   status_ = health_.status_deps(swarm_, agents_, outcomes_);
-  teams_ = std::make_unique<teams::Context>(*metadata_.teams, metadata_.nodes, agents_, *storage_.blobs,
-                                            storage_.manifest_reader());
+  teams_ = std::make_unique<teams::Context>(
+      *metadata_.teams, metadata_.nodes, agents_, *storage_.blobs, storage_.manifest_reader(), *storage_.catalog,
+      *jobs_.pull_record, [this](const std::string& label) { return metadata_.liveness->answers(label); });
   make_servers();
   proxy_server_->count_into(outcomes_);
   return {};
@@ -62,19 +63,6 @@ http::Seats::Deps Servers::seat_deps() {
   return {.cpu_used = [] { return std::chrono::duration_cast<Duration>(Seconds(vitals::cpu_seconds())); },
           .cpu_limit = cpu_limit,
           .on_held = [this](MonotonicTime since) { storage_.blobs->disk.note_push(since); }};
-}
-
-admin::Fleet Servers::own_agents() const {
-  admin::Fleet fleet;
-  for (const tracker::Agents::Agent& agent : swarm_.agents.list())
-    fleet.agents.push_back({.name = agent.name,
-                            .address = agent.address,
-                            .identity = agent.identity,
-                            .policy = agent.health ? agent.health->policy : "",
-                            .port = agent.port,
-                            .heard_s = in_seconds(agent.heard),
-                            .can_encrypt = agent.health && agent.health->can_encrypt});
-  return fleet;
 }
 
 Result<> Servers::start_admin() {
@@ -114,6 +102,7 @@ void Servers::stop_admin() { admin_server_->stop(std::chrono::milliseconds(200))
 void Servers::reload(const config::NodeConfig& config) {
   list_names(config);
   mirrors_->reload(config.registry);
+  jobs_.set_registry_names(config.registry.names);
   metadata_.teams->publish_blocks();  // Agents must learn that pull secrets now pass through.
   if (runtime_.renewal) runtime_.renewal->set_registry_names(config.registry.names);
   const std::scoped_lock lock(install_mutex_);

@@ -51,9 +51,11 @@ struct Tag : TagChange {
   std::string repository{}, tag{}, digest{};
   std::uint64_t revision = 0;
   std::string origin{};
+  Text last_pulled{};     // its image, by any name
   std::string blocked{};  // why the image, one of its platforms or a layer is refused
   void fields(this auto& s, auto each) {
-    KR_SPARSE(repository) KR_REQUIRED(tag, digest, revision) KR_ADDED(time, by, action, origin) KR_SPARSE(blocked)
+    KR_SPARSE(repository) KR_REQUIRED(tag, digest, revision) KR_ADDED(time, by, action, origin, last_pulled)
+    KR_SPARSE(blocked)
   }
 };
 
@@ -86,8 +88,8 @@ struct TagHistory {
 struct UntaggedList {
   struct Image {
     std::string digest{};
-    Text time{};
-    void fields(this auto& s, auto each) { KR_REQUIRED(digest, time) }
+    Text time{}, last_pulled{};
+    void fields(this auto& s, auto each) { KR_REQUIRED(digest, time) KR_ADDED(last_pulled) }
   };
   std::string repository{};
   std::vector<Image> images{};
@@ -199,9 +201,10 @@ struct PreheatJob {
   std::map<std::string, std::string> failures{};
   Text warning{};
   bool unpack = false;
+  Names missing{};  // agents that a pattern matches, but that have stopped reporting
   void fields(this auto& s, auto each) {
     KR_REQUIRED(id, image, digest, platform)
-    KR_ADDED(include, unpack)
+    KR_ADDED(include, unpack, missing)
     KR_REQUIRED(by, created, state, done, of, failed, done_bytes, total_bytes, failures, warning)
   }
 };

@@ -175,6 +175,7 @@ def test_blocked_tags_are_marked_and_offer_no_pull(site: Site, browser: Any) -> 
 
 
 def test_looking_at_a_mirror_asks_no_upstream(site: Site, browser: Any) -> None:
+    wait_for(lambda: site.report("tag", "ls", NGINX)["tags"][0]["last_pulled"], 60, "the pull is recorded", 0.5)
     cached = site.report("tag", "ls", NGINX)["tags"]
     for tag in ("1.25", "unpulled"):
         site.mirror.image(tag, [b"newer"])
@@ -184,6 +185,7 @@ def test_looking_at_a_mirror_asks_no_upstream(site: Site, browser: Any) -> None:
     browser.press("1.25")
     browser.expect(cached[0]["digest"][:19], f"crictl pull {NGINX}:1.25", "None is cached")
     agree(browser, card("Layers"), ["Size"], lambda: [["2.0 MB"]])
+    assert browser.run("return [...document.querySelectorAll('dd time')].map(time => time.dateTime.slice(0, 19))") == [cached[0]["last_pulled"][:19]]
     browser.audit("mirrored-image")
     browser.open(f"image?name={STORED_NGINX}&reference=unpulled")
     browser.expect(f"{NGINX} has no manifest unpulled", "the first pull caches it")
@@ -311,6 +313,18 @@ def test_storage_shows_a_stopped_upstream(site: Site, browser: Any) -> None:
     agree(browser, card("Backends"), ["Backend", "State"], backends)
     agree(browser, card("Backups"), ["Backup"], lambda: [[one["id"]] for one in site.report("status")["backup"]["recent"]])
     browser.audit("failing-upstream")
+
+
+def test_a_dead_agent_is_not_ready(site: Site, browser: Any) -> None:
+    """Comes late, because the nodes wait 45 seconds for its report."""
+
+    def agents() -> list[list[str]]:
+        return [[f"{one['name']} {one['address']}", one["state"].capitalize()] for one in site.report("agents")["agents"]]
+
+    wait_for(lambda: [state == "Ready" for _, state in agents()] == [False, True], 60, "the agent is overdue", 1)
+    browser.open("agents")
+    agree(browser, "main", ["Agent", "State"], agents)
+    browser.audit("dead-agent")
 
 
 def overview_agrees(site: Site, browser: Any) -> None:

@@ -31,7 +31,7 @@ class Applier {
   /// What the observer shall hear.
   std::vector<NamedPeer>& peers() { return peers_; }
   bool tasks_due() const { return tasks_due_; }
-  bool settings_changed() const { return settings_changed_; }
+  const std::vector<std::string>& changed_settings() const { return changed_settings_; }
 
  private:
   // The digest's shard.
@@ -56,6 +56,7 @@ class Applier {
   void on(const Backed& command);
   void on(const Unbacked& command);
   void on(const Disown& command);
+  void on(const ReleaseUpload& command);
   void on(const EndAllowance& command);
   // The repository's shard.
   void on(const PutManifest& command);
@@ -80,6 +81,9 @@ class Applier {
   void on(const ShortenHold& command);
   // Shard 0.
   void on(const PutSetting& command);
+  void on(const PutSettings& command);
+  bool check_setting(const PutSetting& change);
+  void write_setting(const PutSetting& change);
   // Any shard.
   void on(const Tick& command);
   void on(const PeerBatch& command);
@@ -88,6 +92,7 @@ class Applier {
   void on(const NoteManifestsPulled& command);
   void on(const NoteReferrersCached& command);
   void on(const RemoveLeftovers& command);
+  void on(const RecordPulls& command);
   void on(const AddTask& command);
   void on(const ClaimTask& command);
   void on(const FinishTask& command);
@@ -195,6 +200,10 @@ class Applier {
     row == empty ? erase(table, key) : put(table, key, row);
   }
   void note_manifest_pulled(const NamedManifest& name);
+  // The record of pulls (apply_pulls.cc).
+  void record_last_pull(const ImagePull& pull);
+  void record_host_pull(const HostPull& pull, PullRecordRow& record);
+  void trim_pulls(const RecordPulls& command, PullRecordRow& record);
   // Quotas (apply_quota.cc).
   /// The repository pays for the blob from now on, instead of any other. REQUIRES: no manifest references it.
   void charge(const Digest& digest, const Repository& repository, std::uint64_t bytes);
@@ -247,7 +256,7 @@ class Applier {
   std::uint32_t ordinal_ = 0;
   std::vector<NamedPeer> peers_;
   bool tasks_due_ = false;
-  bool settings_changed_ = false;
+  std::vector<std::string> changed_settings_;
   const ToldDelete* told_ = nullptr;  // of the delete that is being applied
   std::vector<Digest> released_;      // by that delete, each index before what it lists
 };

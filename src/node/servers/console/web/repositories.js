@@ -79,6 +79,7 @@ export async function showTags({root, query, signal}) {
     Size: detail(({size, sizeOf}) => html("span", {class: "nowrap", title: sizeOf && `for ${sizeOf}`}, bytes(size))),
     Signature: detail(signature),
     Updated: changeOf,
+    "Last pulled": item => time(item.last_pulled),
     Pull: detail((image, item) => (image.blocked ? null : copyButton(pullCommand(AGENT, name, item.tag ?? item.digest, image)))),
   };
   const source = untagged

@@ -3,10 +3,9 @@
 import {get, poll} from "./api.js";
 import {html, render} from "./dom.js";
 import {bytes, count, podName} from "./format.js";
-import {badge, bar, card, empty, footnote, heading, link, muted, prose, table, warning} from "./widgets.js";
+import {badge, bar, card, empty, footnote, heading, link, muted, nowrap, prose, table, warning} from "./widgets.js";
 
-const nowrap = (...content) => html("span", {class: "nowrap"}, content);
-const withBytes = (number, size) => (number || size ? nowrap(count(number), muted(` (${bytes(size)})`)) : null);
+const withBytes = (number, size) => (number || size ? nowrap([count(number), muted(` (${bytes(size)})`)]) : null);
 
 function quota({quota_used_bytes: used, quota_bytes: limit, refusal}) {
   if (limit === undefined) return null;
