@@ -51,7 +51,7 @@ struct Tag : TagChange {
   std::string repository{}, tag{}, digest{};
   std::uint64_t revision = 0;
   std::string origin{};
-  Text last_pulled{};     // its image, by any name
+  Text last_pulled{};  // its image, by any name
   std::string blocked{};  // why the image, one of its platforms or a layer is refused
   void fields(this auto& s, auto each) {
     KR_SPARSE(repository) KR_REQUIRED(tag, digest, revision) KR_ADDED(time, by, action, origin, last_pulled)

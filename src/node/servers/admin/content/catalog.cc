@@ -63,12 +63,6 @@ api::Tag tag_of(const TagName& tag, const metadata::TagRow& row, std::string rep
           std::string(metadata::state::name(row.provenance.origin))};
 }
 
-net::Task<> mark_if_blocked(Catalog& catalog, Repository repository, api::Tag& tag) {
-  KR_CO_TRY(const Digest digest, Digest::parse(tag.digest));
-  KR_CO_TRY(tag.blocked, co_await catalog::why_blocked(catalog.metadata(), std::move(repository), digest));
-  co_return Result<>();
-}
-
 /// `items` are tags or untagged images.
 template <class Item>
 net::Task<> add_last_pulls(Catalog& catalog, Repository repository, std::span<Item> items) {
@@ -76,6 +70,12 @@ net::Task<> add_last_pulls(Catalog& catalog, Repository repository, std::span<It
   for (const Item& item : items) manifests.push_back(Digest::parse(item.digest).value());
   KR_CO_TRY(const auto times, co_await tasks::last_pulled(catalog.metadata(), repository, std::move(manifests)));
   for (std::size_t i = 0; i < items.size(); ++i) items[i].last_pulled = times[i].transform(to_rfc3339);
+  co_return Result<>();
+}
+
+net::Task<> mark_if_blocked(Catalog& catalog, Repository repository, api::Tag& tag) {
+  KR_CO_TRY(const Digest digest, Digest::parse(tag.digest));
+  KR_CO_TRY(tag.blocked, co_await catalog::why_blocked(catalog.metadata(), std::move(repository), digest));
   co_return Result<>();
 }
 
@@ -236,8 +236,8 @@ net::Task<api::Tag> get_tag(Catalog& catalog, Change request) {
   }
   KR_CO_TRY(const auto row, co_await existing_tag(catalog, name));
   api::Tag tag = tag_of(name.tag, row, name.repository.str());
-  KR_CO_CHECK(co_await mark_if_blocked(catalog, name.repository, tag));
   KR_CO_CHECK(co_await add_last_pulls(catalog, name.repository, std::span(&tag, 1)));
+  KR_CO_CHECK(co_await mark_if_blocked(catalog, name.repository, tag));
   co_return tag;
 }
 
