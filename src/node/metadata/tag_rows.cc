@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "src/net/parallel.h"
+#include "src/net/each.h"
 #include "src/node/metadata/client_ask.h"
 
 namespace kraken::metadata {
@@ -53,13 +53,17 @@ net::Task<RepositoriesPage> TagRows::list_repositories(std::string after, std::u
   std::vector<std::pair<ShardId, std::string>> open;
   for (std::uint32_t i = 0; i < client_.shards().count(); ++i) open.emplace_back(client_.shards().at(i), after);
   for (std::uint32_t each = limit / client_.shards().count() + 2; !open.empty(); each *= 2) {
-    std::vector<net::Task<state::RepositoriesAnswer>> questions;
-    for (const auto& [shard, last] : open)
-      questions.push_back(ask(client_, shard, state::ListRepositories{last, each}, Read::kLinearizable));
-    auto answers = co_await net::parallel(std::move(questions), 32);
     const auto asked = std::exchange(open, {});
+    std::vector<state::RepositoriesAnswer> answers(asked.size());
+    const auto read = [&](std::size_t i) -> net::Task<> {
+      const state::ListRepositories query{asked[i].second, each};
+      KR_CO_TRY(answers[i], co_await ask(client_, asked[i].first, query, Read::kLinearizable));
+      co_return Result<>();
+    };
+    // This ends at the first error. Without a quorum, each shard would wait for a leader.
+    KR_CO_CHECK(co_await net::for_each_index(asked.size(), 32, read));
     for (std::size_t i = 0; i < answers.size(); ++i) {
-      KR_CO_TRY(auto answer, std::move(answers[i]));
+      state::RepositoriesAnswer& answer = answers[i];
       if (answer.more) open.emplace_back(asked[i].first, answer.repositories.back().str());
       std::ranges::move(answer.repositories, std::back_inserter(page.repositories));
     }

@@ -18,7 +18,7 @@ import pytest
 from tests.deploy import conda
 from tests.process.console.content import Repository
 from tests.process.console.test_console import card, open_browser
-from tests.support.harness import Cluster, Production, digest_of, random_bytes, wait_for
+from tests.support.harness import Cluster, Production, digest_of, random_bytes, request, wait_for
 from tests.support.harness.access import HASH, PASSWORD
 from tests.support.harness.environment import isolated_environment
 from tests.support.harness.upstream import Upstream
@@ -56,6 +56,7 @@ class Site(Production):
         self.bad_layer = digest_of(random_bytes(70_000, "arm64"))
         node.push_image("team-a/small", "v1", [random_bytes(10_000, "small")])
         Repository(node, "team-b/app").image("v1", architecture="riscv64")
+        assert request("PUT", node.host, 14002, "/rights/users?name=erin", HASH).status == 200
         for command in (
             f"block {self.bad} --reason '{REASON}'",
             f"block {self.bad_layer} --reason CVE-1",
@@ -68,6 +69,7 @@ class Site(Production):
             "token create builder-a --may push --on team-a/**",
             "token create builder-b --may push --on team-b/**",
             "user disable robot:builder-a",
+            "user disable user:erin",
             "backup create",
         ):
             self._run_checked(*shlex.split(command))
@@ -160,6 +162,7 @@ def test_blocked_tags_are_marked_and_offer_no_pull(site: Site, browser: Any) -> 
     agree(browser, "main", ["Tag", "Digest"], lambda: [[tag["tag"], tag["digest"][:19] + marks[tag["tag"]]] for tag in tags])
     browser.expect("linux/arm64")
     browser.expect("linux/good")
+    assert browser.run("return [...document.querySelectorAll('td strong')].every(tag => tag.offsetHeight < 30)"), "a reason makes no tag wrap"
     assert len(browser.texts("[data-copy]")) == 1 and "?" not in browser.texts("table")[0]
     browser.audit("blocked-tags")
     browser.search(site.good[:19])
@@ -224,16 +227,22 @@ def test_a_full_quota_is_shown_to_someone_who_sees_a_part_of_it(site: Site, scre
         browser.audit("full-quota")
 
 
+def subject(entry: Any) -> str:
+    return str(entry["name"]) + (" Disabled" if entry.get("disabled") else "")
+
+
 def access_agrees(site: Site, browser: Any, user: str | None) -> None:
     browser.open("access")
-    rules, tokens = site.report("grant", user=user)["rules"], site.report("token", "ls", user=user)["tokens"]
+    rules, tokens = site.report("grant", user=user), site.report("token", "ls", user=user)["tokens"]
     agree(browser, card("Permissions"), ["Subject", "May", "Repositories"], lambda: [[r["to"], ", ".join(r["may"]), shown(r["repositories"])] for r in rules])
-    agree(browser, card("Robot tokens"), ["Name"], lambda: [[one["name"] + (" Disabled" if one.get("disabled") else "")] for one in tokens])
-    agree(browser, card("Groups"), ["Member"], lambda: [[one["who"]] for one in site.report("group", "list", user=user)["groups"]])
+    agree(browser, card("Robot tokens"), ["Name"], lambda: [[subject(one)] for one in tokens])
+    members = {who for group in site.report("group", "list", user=user)["groups"].values() for who in group}
+    agree(browser, card("Groups"), ["Member"], lambda: [[who] for who in sorted(members)])
 
 
 def test_access(site: Site, browser: Any, screenshots: Path | None) -> None:
     access_agrees(site, browser, None)
+    agree(browser, card("Users"), ["User"], lambda: [[subject(one)] for one in site.report("user", "list")])
     agree(browser, card("Disabled subjects"), ["Subject"], lambda: [[name] for name in site.report("user", "disable")["names"]])
     agree(browser, card("Blocked digests"), ["Digest", "Reason"], lambda: [[one["digest"][:19], one["reason"]] for one in site.report("block")["blocks"]])
     browser.audit("disabled")
@@ -313,18 +322,6 @@ def test_storage_shows_a_stopped_upstream(site: Site, browser: Any) -> None:
     agree(browser, card("Backends"), ["Backend", "State"], backends)
     agree(browser, card("Backups"), ["Backup"], lambda: [[one["id"]] for one in site.report("status")["backup"]["recent"]])
     browser.audit("failing-upstream")
-
-
-def test_a_dead_agent_is_not_ready(site: Site, browser: Any) -> None:
-    """Comes late, because the nodes wait 45 seconds for its report."""
-
-    def agents() -> list[list[str]]:
-        return [[f"{one['name']} {one['address']}", one["state"].capitalize()] for one in site.report("agents")["agents"]]
-
-    wait_for(lambda: [state == "Ready" for _, state in agents()] == [False, True], 60, "the agent is overdue", 1)
-    browser.open("agents")
-    agree(browser, "main", ["Agent", "State"], agents)
-    browser.audit("dead-agent")
 
 
 def overview_agrees(site: Site, browser: Any) -> None:

@@ -23,7 +23,8 @@ export async function get(path, parameters, signal) {
     throw new Error(`Cannot reach ${location.host}. Every node serves this console.`, {cause});
   });
   if (response.ok) return response.json();
-  throw new Error(`${podNames((await response.text()).trim()) || response.statusText} (HTTP ${response.status})`);
+  const advice = response.status === 503 ? ". The administrator's Overview, or kraken status, shows the cause." : "";
+  throw new Error(`${podNames((await response.text()).trim()) || response.statusText} (HTTP ${response.status})${advice}`);
 }
 
 /** Shows `message` above the page; an empty one hides the notice. */

@@ -45,7 +45,7 @@ export async function showRepositories({root, query, signal}) {
   }));
 }
 
-const blockMark = reason => reason && html("div", {}, badge("Blocked", "bad"), html("small", {}, reason.replace(/sha256:[0-9a-f]{64}/, shortDigest)));
+const blockMark = reason => reason && html("div", {}, badge("Blocked", "bad"), html("small", {class: "reason"}, reason.replace(/sha256:[0-9a-f]{64}/, shortDigest)));
 
 function signature(image) {
   if (image.hasSignature) return badge("Attached", "good");
