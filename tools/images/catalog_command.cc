@@ -25,7 +25,8 @@ struct SearchArguments {
   std::string name, search;
 
   void declare(Options& options) {
-    options.add("--search", search, arg::kText, "List only names that contain this text, ignoring case, or find an image by its digest");
+    options.add("--search", search, arg::kText,
+                "List only names that contain this text, ignoring case, or find an image by its digest");
   }
 };
 

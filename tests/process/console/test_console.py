@@ -349,7 +349,13 @@ def test_the_agents_page_shows_what_the_command_lists(site, browser):
                 "name": f"worker-{number:03}",
                 "address": f"{site.subnet.prefix}.{100 + number}",
                 "problem": "the cache's disk is full; free some space, or lower `store.reserve`. " * 4 if number == 110 else "",
-                "health": {"uptime_s": 1, "traffic": traffic, "version": "0.5.0" if number in (120, 125) else "0.6.0", "zone": "eu-west-1a", "cache_bytes": number << 30},
+                "health": {
+                    "uptime_s": 1,
+                    "traffic": traffic,
+                    "version": "0.5.0" if number in (120, 125) else "0.6.0",
+                    "zone": "eu-west-1a",
+                    "cache_bytes": number << 30,
+                },
             }
             assert request("POST", site.nodes[1].host, 15003, "/agents", json.dumps(body | fields), tls=site.admin, keep_alive=True).status == 200
 
@@ -440,7 +446,7 @@ def test_the_overview_follows_the_cluster(site, browser):
     assert site.nodes[1].get_tag(f"{APP}:latest").status == 200
     site.nodes[1].push_blob(APP, random_bytes(1 << 20, 2))
     browser.open("overview")
-    browser.expect("Healthy", "3 of 3", "9 of 9 shards", "Served in the last hour", "From peers")
+    browser.expect("Healthy", "3 of 3", "9 of 9 shards", "In the last hour, hosts received", "From peers")
     browser.wait(lambda: browser.texts(".chart summary")[0].endswith(("KB/s", "MB/s")), "the chart shows the push")
     browser.expect("peak", within=card("Tag lookup p99"))
     browser.audit("overview")

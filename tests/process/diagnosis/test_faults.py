@@ -123,7 +123,9 @@ def test_a_killed_node(site: Site) -> None:
     victim, log = site.nodes[2], Path(site.folder, "monitor")
     with log.open("w") as file:  # it starts with the node that is about to die
         command = [SCRIPTS / "cluster_recovery.sh", "monitor", "--host", victim.host]
-        monitor = subprocess.Popen(command, env=site.script_environment() | {"CHECK_INTERVAL": "1", "RECOVERY_ENABLED": "false"}, stdout=file, stderr=file, start_new_session=True)
+        monitor = subprocess.Popen(
+            command, env=site.script_environment() | {"CHECK_INTERVAL": "1", "RECOVERY_ENABLED": "false"}, stdout=file, stderr=file, start_new_session=True
+        )
     try:
         wait_for(lambda: "Healthy" in log.read_text(), 30, "the monitor runs")
         victim.kill()
@@ -150,12 +152,20 @@ def test_a_killed_node(site: Site) -> None:
 
 
 def test_the_monitor_tries_to_recover_each_outage_a_few_times(site: Site) -> None:
-    files = {"UnitFileState": "enabled", "ActiveState": "failed", "starts": "", "broken": "", ".env": 'CHECK_INTERVAL=1\r\nexport MAX_RECOVERY_ATTEMPTS="2" # few\r\n'}
+    files = {
+        "UnitFileState": "enabled",
+        "ActiveState": "failed",
+        "starts": "",
+        "broken": "",
+        ".env": 'CHECK_INTERVAL=1\r\nexport MAX_RECOVERY_ATTEMPTS="2" # few\r\n',
+    }
     for name, content in files.items():
         Path(site.folder, name).write_text(content)
     log = Path(site.folder, "monitor")
     with log.open("w") as file:
-        monitor = subprocess.Popen([SCRIPTS / "cluster_recovery.sh", "monitor"], env=site.script_environment(), stdout=file, stderr=file, start_new_session=True)
+        monitor = subprocess.Popen(
+            [SCRIPTS / "cluster_recovery.sh", "monitor"], env=site.script_environment(), stdout=file, stderr=file, start_new_session=True
+        )
     try:
         for outage in (1, 2):
             site.nodes[2].stop()

@@ -93,7 +93,8 @@ net::Task<registry::ManifestContent> read_manifest(ImageSources sources, content
 /// The store refuses a blocked manifest, so only the reason is shown.
 net::Task<json> describe_refused(ImageSources sources, Wanted wanted, Error refusal) {
   KR_CO_TRY(const auto stored, co_await find_stored(sources, wanted));
-  KR_CO_TRY(const auto why, co_await catalog::why_blocked(sources.catalog->metadata(), wanted.repository, stored.digest));
+  KR_CO_TRY(const auto why,
+            co_await catalog::why_blocked(sources.catalog->metadata(), wanted.repository, stored.digest));
   if (why.empty()) co_return std::unexpected(std::move(refusal));
   const json image{
       {"digest", stored.digest.str()}, {"blocked", why}, {"referrers", json::array()}, {"warnings", json::array()}};

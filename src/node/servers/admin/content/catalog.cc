@@ -29,7 +29,7 @@ using catalog::Catalog, catalog::Intent;
 using metadata::Expectation;
 using metadata::state::kPageMax;
 
-constexpr int kScansMax = 200;  // of up to kPageMax names each, per request
+constexpr int kScansMax = 200;    // of up to kPageMax names each, per request
 constexpr int kLookupsMax = 200;  // of a searched tag or digest, per request
 
 /// Returns the size of a page.
