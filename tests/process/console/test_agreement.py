@@ -158,7 +158,7 @@ def test_blocked_tags_are_marked_and_offer_no_pull(site: Site, browser: Any) -> 
     assert {tag["tag"]: tag.get("blocked") for tag in tags} == reasons
     assert site.report("tag", "get", "team-a/web:multi")["blocked"] == reasons["multi"]
     browser.open("tags?name=team-a/web")
-    marks = {tag["tag"]: " Blocked" + re.sub(r"(?<=sha256:\w{12})\w+", "", tag["blocked"]) if "blocked" in tag else "" for tag in tags}
+    marks = {tag["tag"]: " Blocked " + re.sub(r"(?<=sha256:\w{12})\w+", "", tag["blocked"]) if "blocked" in tag else "" for tag in tags}
     agree(browser, "main", ["Tag", "Digest"], lambda: [[tag["tag"], tag["digest"][:19] + marks[tag["tag"]]] for tag in tags])
     browser.expect("linux/arm64")
     browser.expect("linux/good")
