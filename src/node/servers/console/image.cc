@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "src/base/human.h"
 #include "src/net/deadline.h"
 #include "src/node/catalog/blocked.h"
 #include "src/node/metadata/aliases.h"
+#include "src/node/upkeep/pull_record.h"
 
 namespace kraken::console {
 namespace {
@@ -91,7 +93,8 @@ net::Task<registry::ManifestContent> read_manifest(ImageSources sources, content
 /// The store refuses a blocked manifest, so only the reason is shown.
 net::Task<json> describe_refused(ImageSources sources, Wanted wanted, Error refusal) {
   KR_CO_TRY(const auto stored, co_await find_stored(sources, wanted));
-  KR_CO_TRY(const auto why, co_await catalog::why_blocked(sources.catalog->metadata(), wanted.repository, stored.digest));
+  KR_CO_TRY(const auto why,
+            co_await catalog::why_blocked(sources.catalog->metadata(), wanted.repository, stored.digest));
   if (why.empty()) co_return std::unexpected(std::move(refusal));
   const json image{
       {"digest", stored.digest.str()}, {"blocked", why}, {"referrers", json::array()}, {"warnings", json::array()}};
@@ -155,6 +158,8 @@ net::Task<json> describe_image(ImageSources sources, content::Permit permit, std
   const auto why = co_await catalog::why_blocked(sources.catalog->metadata(), repository, content.digest);
   if (!why) image["warnings"].push_back("Cannot tell whether a layer is blocked: " + why.error().detail);
   if (why && !why->empty()) image["blocked"] = *why;
+  const auto pulls = co_await tasks::last_pulled(sources.catalog->metadata(), repository, {content.digest});
+  if (pulls) image["last_pulled"] = pulls->front() ? json(to_rfc3339(*pulls->front())) : json();
   if (content.is_cached) image["cached"] = true;
   if (content.stale) image["warnings"].push_back("No quorum is available, so this page may be out of date.");
 

@@ -2,14 +2,13 @@
 
 import {get, latestOnly, poll, rememberQuery} from "./api.js";
 import {html, render} from "./dom.js";
-import {bytes, capitalize, count, duration, plural, podNames} from "./format.js";
-import {badge, bar, card, empty, heading, link, muted, prose, searchBox, strong, table, time} from "./widgets.js";
+import {bytes, capitalize, count, duration, plural, podName} from "./format.js";
+import {badge, bar, card, empty, heading, link, muted, nowrap, prose, searchBox, strong, table, time} from "./widgets.js";
 
 const PAGE_SIZE = 50;
 const TONES = {problem: "warn", unknown: "warn", missing: "bad", ready: "good", stopped: undefined};
 const ORDERS = {state: "State", name: "Name", version: "Version", zone: "Zone", cache: "Largest cache", report: "Oldest report"};
 
-const nowrap = content => content && html("span", {class: "nowrap"}, content);
 const ago = seconds => (Number.isFinite(seconds) ? nowrap(`${duration(seconds)} ago`) : null);
 
 const COLUMNS = {
@@ -53,7 +52,7 @@ function pager({agents, total}, query) {
 
 const PREHEATS_SHOWN = 20;
 const PREHEAT_COLUMNS = {
-  Image: job => strong(podNames(job.image)),
+  Image: job => strong(podName(job.image)),
   State: job => badge(job.state, {SUCCESS: "good", FAIL: "bad"}[job.state]),
   Targets: job => [`${job.done} of ${job.of}`, job.failed > 0 && `, ${job.failed} failed`,
     job.missing?.length > 0 && html("div", {class: "muted"}, prose(`Missing: ${job.missing.join(", ")}`))],

@@ -5,7 +5,7 @@ import {chart} from "./chart.js";
 import {html, render} from "./dom.js";
 import {NONE, bytes, capitalize, count, duration, latency, plural, podNames, rate, sum} from "./format.js";
 import {
-  badge, bar, card, command, empty, footnote, heading, icon, link, muted, prose, strong, table, tile, time,
+  badge, bar, card, command, empty, footnote, heading, icon, link, muted, nowrap, prose, strong, table, tile, time,
 } from "./widgets.js";
 
 const STATES = {
@@ -83,7 +83,7 @@ const diskBar = disk =>
 const NODE_COLUMNS = {
   Node: node => strong(node.label),
   Address: node => node.host,
-  State: node => html("span", {class: "nowrap"}, badge(capitalize(node.state), NODE_TONES[node.state])),
+  State: node => nowrap(badge(capitalize(node.state), NODE_TONES[node.state])),
   "Shards led": node => node.groups?.led,
   Lag: node => count(node.groups?.lag_entries),
   "Blob disk": node => diskBar(node.disk?.blobs),
