@@ -18,8 +18,8 @@ struct ImageSources {
 
 /// {"digest", "media_type", "artifact_type", "manifest", "config"?, "referrers": [{"digest", "artifact_type",
 /// "annotations"}], "warnings": [why a part is missing]}. Manifest, config and annotations are JSON text, as pushed.
-/// "cached" is true for an upstream's image. "blocked" has the reason of a block; a manifest that is itself blocked is
-/// left out. With `local_only`, writable backends are not searched either, which a list of tags cannot afford.
+/// "last_pulled" and "blocked" are those of a tag's listing; a manifest that is itself blocked is left out. "cached" is
+/// true for an upstream's image. With `local_only`, writable backends are not searched either.
 net::Task<nlohmann::ordered_json> describe_image(ImageSources sources, content::Permit permit, std::string reference,
                                                  bool local_only);
 

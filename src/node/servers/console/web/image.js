@@ -25,6 +25,7 @@ function summaryCard(name, image) {
     Platform: image.platforms.length > 0 && image.platforms.map(platform => badge(platform)),
     Size: image.size && bytes(image.size),
     Created: created && time(created),
+    "Last pulled": image.last_pulled === null ? "No pull is recorded" : time(image.last_pulled),
     Source: standard("source"),
     License: standard("licenses"),
     "Attached to": image.manifest.subject && digestLink(name, image.manifest.subject.digest),

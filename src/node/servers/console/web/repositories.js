@@ -45,7 +45,7 @@ export async function showRepositories({root, query, signal}) {
   }));
 }
 
-const blockMark = reason => reason && html("div", {}, badge("Blocked", "bad"), html("small", {}, reason.replace(/sha256:[0-9a-f]{64}/, shortDigest)));
+const blockMark = reason => reason && html("div", {}, badge("Blocked", "bad"), html("small", {class: "reason"}, reason.replace(/sha256:[0-9a-f]{64}/, shortDigest)));
 
 function signature(image) {
   if (image.hasSignature) return badge("Attached", "good");
@@ -79,6 +79,7 @@ export async function showTags({root, query, signal}) {
     Size: detail(({size, sizeOf}) => html("span", {class: "nowrap", title: sizeOf && `for ${sizeOf}`}, bytes(size))),
     Signature: detail(signature),
     Updated: changeOf,
+    "Last pulled": item => time(item.last_pulled),
     Pull: detail((image, item) => (image.blocked ? null : copyButton(pullCommand(AGENT, name, item.tag ?? item.digest, image)))),
   };
   const source = untagged

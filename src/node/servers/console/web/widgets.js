@@ -26,6 +26,7 @@ export const icon = name =>
 
 export const link = (page, query, ...content) => html("a", {href: withQuery(`#/${page}`, query)}, content);
 export const muted = (...content) => html("span", {class: "muted"}, content);
+export const nowrap = content => content && html("span", {class: "nowrap"}, content);
 export const strong = (...content) => html("strong", {}, content);
 export const empty = (...content) => html("p", {class: "empty"}, content);
 export const footnote = (...content) => html("p", {class: "footnote"}, content);
