@@ -51,9 +51,11 @@ net::Task<> Preheater::poll() {
   preheat::Report report{.name = name_, .address = address_, .jobs = {}};
   for (const auto& job : jobs_) {
     preheat::Progress& progress = report.jobs[job->assignment.id] = job->progress;
-    if (!job->downloading) continue;
-    KR_CO_TRY(const auto torrents, co_await scheduler_.torrents(job->downloading));
-    for (const p2p::TorrentStatus& torrent : torrents) progress.done_bytes += torrent.bytes_here;
+    const std::set<Digest> downloading = job->downloading;
+    if (downloading.empty()) continue;
+    KR_CO_TRY(const auto torrents, co_await scheduler_.torrents());
+    for (const p2p::TorrentStatus& torrent : torrents)
+      if (downloading.contains(torrent.digest)) progress.done_bytes += torrent.bytes_here;
   }
   KR_CO_TRY(auto work, co_await cluster_.call(api::kTracker.preheat_work({}, report)));
 
@@ -106,22 +108,30 @@ net::Task<> Preheater::download(Job& job) {
   KR_CO_TRY(const auto parts,
             co_await registry::image_blobs(source, permit, manifest, platform, job.assignment.include));
   job.progress = {};
-  for (const auto& [digest, bytes] : parts) job.progress.total_bytes += bytes;
-
+  std::vector<Digest> digests;
+  std::vector<std::uint64_t> sizes;
   for (const auto& [digest, bytes] : parts) {
-    if (!blobs_.storage().cached_bytes(digest)) KR_CO_CHECK(co_await yield_to_pulls(job, digest));
-    if (job.is_withdrawn) co_return fail(Code::kCancelled, "the job has ended");
-    KR_CO_TRY(const content::Checked blob, store_.check(permit, digest));
-    job.downloading = digest;
-    const auto cached = co_await blobs_.cache(blob);
-    job.downloading.reset();
-    KR_CO_CHECK(cached);
-    job.progress.done_bytes += bytes;
+    digests.push_back(digest);
+    job.progress.total_bytes += sizes.emplace_back(bytes);
   }
+  KR_CO_CHECK(
+      co_await slots_.for_each(sizes, [&](std::size_t i) { return download_blob(job, permit, digests[i], sizes[i]); }));
   // A later layer may have evicted an earlier one.
   for (const auto& [digest, bytes] : parts)
     if (!blobs_.storage().cached_bytes(digest))
       co_return fail(Code::kDiskFull, "the image does not fit in the agent's cache");
+  co_return Result<>();
+}
+
+net::Task<> Preheater::download_blob(Job& job, const content::Permit& permit, Digest digest, std::uint64_t bytes) {
+  if (!blobs_.storage().cached_bytes(digest)) KR_CO_CHECK(co_await yield_to_pulls(job, digest));
+  if (job.is_withdrawn) co_return fail(Code::kCancelled, "the job has ended");
+  KR_CO_TRY(const content::Checked blob, store_.check(permit, digest));
+  job.downloading.insert(digest);
+  const auto cached = co_await blobs_.cache(blob);
+  job.downloading.erase(digest);
+  KR_CO_CHECK(cached);
+  job.progress.done_bytes += bytes;
   co_return Result<>();
 }
 

@@ -1,10 +1,13 @@
 #pragma once
-// Downloads the images of this agent's preheat jobs, one blob at a time, has them unpacked if the job says so, and
+// Downloads the images of this agent's preheat jobs, one image at a time, has them unpacked if the job says so, and
 // reports its progress (src/node/preheat). Threads: the loop of the scope of its workers.
+
+#include <set>
 
 #include "src/agent/blobs.h"
 #include "src/agent/unpack_queue.h"
 #include "src/api/messages/preheat.h"
+#include "src/net/transfer_slots.h"
 #include "src/net/workers.h"
 
 namespace kraken::agent {
@@ -32,7 +35,7 @@ class Preheater {
   struct Job {
     preheat::Assignment assignment;
     preheat::Progress progress;  // without `downloading`
-    std::optional<Digest> downloading;
+    std::set<Digest> downloading;
     bool is_withdrawn = false;
   };
 
@@ -42,6 +45,7 @@ class Preheater {
   std::shared_ptr<Job> next_job() const;
   net::Task<> run_next_job();
   net::Task<> download(Job& job);
+  net::Task<> download_blob(Job& job, const content::Permit& permit, Digest digest, std::uint64_t bytes);
   net::Task<> unpack_job(const Job& job) const;
   net::Task<unpack::Task> unpack_task(Repository repository, Digest digest) const;
   /// Waits a while for all pulls, and as long as the job lasts for one of this blob that bypasses the cache.
@@ -57,6 +61,7 @@ class Preheater {
   std::string address_;
   std::vector<std::shared_ptr<Job>> jobs_;  // oldest first; only poll() changes the list
   Duration poll_interval_ = std::chrono::seconds(1);
+  net::TransferSlots slots_{3};  // as many layers as Docker and containerd pull at once
   net::Event poll_now_;
   net::Event assigned_;
 };

@@ -161,10 +161,16 @@ inline constexpr struct Teams {
 } kTeams;
 
 inline constexpr struct Preheat {
+  static constexpr std::chrono::seconds kWaitMax{1};
+  struct Watch {
+    std::string id{};
+    bool wait = false;  // for the end of the job, up to kWaitMax
+    void fields(this auto& s, auto each) { KR_REQUIRED(id) KR_SPARSE(wait) }
+  };
   Typed<void, PreheatJobs> list{team(kGet, "/preheat", kAuthenticated)};
   Typed<void, PreheatJob, PreheatRequest> start{team(kPut, "/preheat", kAuthenticated), {.body_bytes = 4 << 20}};
-  Typed<ById, PreheatJob> get{team(kGet, "/preheat/<id>", kAuthenticated)},
-      cancel{team(kDelete, "/preheat/<id>", kAuthenticated)};
+  Typed<Watch, PreheatJob> get{team(kGet, "/preheat/<id>", kAuthenticated)};
+  Typed<ById, PreheatJob> cancel{team(kDelete, "/preheat/<id>", kAuthenticated)};
   Route notify = admin(kPost, "/registry/notifications", kAuthenticated, kRegistryPort);
   // Harbor appends these two paths to the endpoint that it is given, which is the only place to name agents.
   Route notify_agents = admin(kPost, "/preheat/<agents>/registry/notifications", kAuthenticated, kRegistryPort);
@@ -174,6 +180,7 @@ inline constexpr struct Preheat {
   static constexpr Limits kOfAllAgents{.response_bytes = 16 << 20, .timeout = std::chrono::seconds(3)};
   Typed<void, preheat::NodeAgents> node_agents{admin(kGet, "/internal/v1/preheat/agents"), kOfAllAgents};
   Typed<ById, preheat::NodeProgress> node_progress{admin(kGet, "/internal/v1/preheat/progress/<id>"), kOfAllAgents};
+  Typed<ById, void> node_news{admin(kPost, "/internal/v1/preheat/progress/<id>")};
 } kPreheat;
 
 }  // namespace kraken::api

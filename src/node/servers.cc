@@ -46,6 +46,7 @@ Result<> Servers::open() {
       .importer = storage_.catalog->importer(),
       .images = {.store = storage_.content.get(), .aliases = storage_.registry_catalog.get()},
       .agents = swarm_.agents,
+      .agent_calls = agents_,
       .nodes = metadata_.nodes,
       .silence = [this](const std::string& label) { return metadata_.liveness->silence(label); },
       .runner = *jobs_.runner,

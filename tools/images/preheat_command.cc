@@ -101,11 +101,13 @@ Result<> follow(const AdminSession& session, Job& job, const Printer& out) {
   const std::string id = job.id;
   const int polls_per_line = ::isatty(STDERR_FILENO) != 0 ? 1 : 10;
   std::string shown;
+  std::chrono::steady_clock::time_point next_poll;  // A failure returns at once.
   for (int polls = 0, failures = 0; job.state == "PENDING" || job.state == "RUNNING"; ++polls) {
     const std::string line = fmt::format("{} {}: {} of {} targets, {}", id, job.state, job.done, job.of, bytes_of(job));
     if (polls % polls_per_line == 0 && std::exchange(shown, line) != line) out.progress(printable(line));
-    std::this_thread::sleep_for(std::chrono::seconds(1));
-    auto current = session.call(api::kPreheat.get({id}));
+    std::this_thread::sleep_until(next_poll);
+    next_poll = std::chrono::steady_clock::now() + api::Preheat::kWaitMax;
+    auto current = session.call(api::kPreheat.get({.id = id, .wait = true}));
     if (current) {
       job = *std::move(current);
       failures = 0;

@@ -16,6 +16,8 @@ constexpr std::size_t kBlobsAtOnce = 4;  // per image
 constexpr int kAttempts = 5;
 constexpr Duration kRetryAfter = 7s;  // nodes remember a backend's failure for six seconds
 constexpr Duration kSelectAgainAfter = 2s;
+constexpr Duration kSummaryInterval = 1s;
+constexpr Backoff kPendingPause{5ms, 250ms};
 
 }  // namespace
 
@@ -24,12 +26,19 @@ Coordinator::Coordinator(Jobs& jobs, Fleet& fleet, const Deps& deps)
   scope_.add(jobs_.follow());
   scope_.add({.name = "preheat",
               .step = [this] { return advance_all(); },
-              .every = 1s,
+              .every = kSummaryInterval,
+              .woken_by = &jobs_.changed,
               .on_failure = {log::Level::kDebug, "preheat.retry"}});
+  scope_.add({.name = "preheat.prune", .step = [this] { return prune(); }, .every = 10min, .woken_by = &ended_});
+}
+
+net::Task<> Coordinator::prune() {
+  KR_CO_CHECK(co_await net::sleep_for(1s));  // Jobs tend to end together.
+  if (!jobs_.local()->empty() && deps_.leads()) KR_CO_CHECK(co_await jobs_.prune());
+  co_return Result<>();
 }
 
 net::Task<> Coordinator::advance_all() {
-  const bool is_prune_due = rounds_++ % 600 == 0;
   fleet_.forget_ended_jobs();
   const Jobs::List jobs = jobs_.local();
   const bool leads = !jobs->empty() && deps_.leads();
@@ -42,12 +51,13 @@ net::Task<> Coordinator::advance_all() {
   }
   for (const auto& [id, run] : ended)
     if (run->fetch) run->fetch->stop({Code::kCancelled, "the job has ended or moved to another node"});
-  if (leads && (!ended.empty() || is_prune_due)) steps.push_back(jobs_.prune());
+  if (!ended.empty()) ended_.notify();
   for (const auto& result : co_await net::parallel(std::move(steps), 16)) KR_CO_CHECK(result);
   co_return Result<>();
 }
 
 net::Task<> Coordinator::advance(Job job, std::shared_ptr<Run> run) {
+  if (job.revision == run->replaced) co_return Result<>();  // The update has yet to come back.
   if (job.summary.on_nodes) {
     run->nodes =
         Progress{.done_bytes = job.summary.node_bytes, .total_bytes = job.summary.node_bytes, .finished = true};
@@ -64,12 +74,21 @@ net::Task<> Coordinator::advance(Job job, std::shared_ptr<Run> run) {
   }
   KR_CO_TRY(const bool has_changed, co_await complete_selection(job, *run));
   if (has_changed) co_return Result<>();
-  if (job.summary.on_nodes) KR_CO_CHECK(co_await fleet_.collect(job.id, run->agents));
+  co_return co_await sum_up(std::move(job), *run);
+}
 
-  Summary summary = summarize(job, *run);
-  if (summary == job.summary) co_return Result<>();
-  job.summary = std::move(summary);
+net::Task<> Coordinator::sum_up(Job job, Run& run) {
+  const MonotonicTime now = system_clock().monotonic();
+  const bool is_due = now >= run.summed_up + kSummaryInterval;
+  if (!fleet_.take_news(job.id) && !is_due) co_return Result<>();
+  if (is_due) run.summed_up = now;
+  if (job.summary.on_nodes) KR_CO_CHECK(co_await fleet_.collect(job.id, run.agents));
+
+  const Summary before = std::exchange(job.summary, summarize(job, run));
+  const bool is_awaited = !job.is_active() || job.summary.on_nodes != before.on_nodes;
+  if (job.summary == before || !(is_due || is_awaited)) co_return Result<>();
   KR_CO_CHECK(co_await jobs_.update(job));
+  run.replaced = job.revision;
   if (!job.is_active())
     log::info("preheat.ended", "id={} image={} done={} failed={}", job.id, job.image, job.summary.done,
               job.summary.failed);
@@ -100,6 +119,7 @@ net::Task<> Coordinator::fetch(Job job, std::shared_ptr<Run> run, jobs::Run& own
     run->nodes->finished = true;
     if (!result) run->nodes->error = result.error().to_string();
   }
+  fleet_.add_news(job.id);
   co_return result;
 }
 
@@ -113,7 +133,7 @@ net::Task<> Coordinator::try_fetch(const Job& job, Run& run, const jobs::Run& ow
   run.nodes.emplace();
   for (const auto& [blob, bytes] : missing) run.nodes->total_bytes += bytes;
 
-  while (!missing.empty()) {
+  for (Duration pause{}; !missing.empty();) {
     std::size_t pending = 0;
     for (auto blob = missing.begin(); blob != missing.end() && pending < kBlobsAtOnce;) {
       KR_CO_CHECK(own.check());
@@ -122,6 +142,7 @@ net::Task<> Coordinator::try_fetch(const Job& job, Run& run, const jobs::Run& ow
       if (fetched) {
         run.nodes->done_bytes += blob->second;
         blob = missing.erase(blob);
+        pause = {};
       } else if (fetched.error().code == Code::kPending) {
         ++pending;
         ++blob;
@@ -129,7 +150,7 @@ net::Task<> Coordinator::try_fetch(const Job& job, Run& run, const jobs::Run& ow
         co_return fetched;
       }
     }
-    if (pending > 0) KR_CO_CHECK(co_await net::sleep_for(250ms));
+    if (pending > 0) KR_CO_CHECK(co_await net::sleep_for(pause = kPendingPause.next(pause)));
   }
   if (const auto tag = TagName::parse(job.tag)) KR_CO_CHECK(co_await refresh_tag(deps_.importer, {repository, *tag}));
   co_return Result<>();

@@ -18,11 +18,15 @@ class Coordinator {
   /// A job's state in memory. The next leader rebuilds it.
   struct Run : JobProgress {
     MonotonicTime next_selection{};
+    MonotonicTime summed_up = system_clock().monotonic();
+    std::optional<std::uint64_t> replaced;  // the job's revision before its last update
     std::shared_ptr<jobs::Run> fetch;
   };
 
   net::Task<> advance_all();
   net::Task<> advance(Job job, std::shared_ptr<Run> run);
+  net::Task<> sum_up(Job job, Run& run);
+  net::Task<> prune();
   net::Task<> fetch(Job job, std::shared_ptr<Run> run, jobs::Run& own);
   net::Task<> try_fetch(const Job& job, Run& run, const jobs::Run& own);
   /// Returns whether it has changed the job.
@@ -33,7 +37,7 @@ class Coordinator {
   const Deps& deps_;
   std::size_t fetching_ = 0;                          // jobs
   std::map<std::string, std::shared_ptr<Run>> runs_;  // by job
-  std::uint64_t rounds_ = 0;
+  net::Event ended_;
   net::WorkerScope scope_;  // last
 };
 

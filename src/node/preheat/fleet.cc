@@ -91,34 +91,56 @@ bool Fleet::has_work() const {
 Work Fleet::exchange(const std::vector<Job>& jobs, Report report,
                      const std::function<bool(const std::string& repository)>& may_pull) {
   Work work{.jobs = {}, .poll_seconds = static_cast<std::uint32_t>(1 + agents_.size() / kPollsPerSecond)};
-  const std::string long_name = report.name + "@" + report.address;
   for (const Job& job : in_turns(jobs)) {
     if (!job.agents) continue;
-    const std::string& target = job.agents->contains(long_name) ? long_name : report.name;
-    const bool is_target = job.agents->contains(target);
-    if (!is_target && job.open_patterns.empty()) continue;
+    const auto target = job.target_for(report.name, report.address);
+    if (!target && job.open_patterns.empty()) continue;
     // An agent that the job may yet get is told to wait. It then keeps polling, and needs no further heartbeat.
-    const bool is_ready = is_target && job.summary.on_nodes;
+    const bool is_ready = target && job.summary.on_nodes;
     Progress progress = std::move(report.jobs[job.id]);
     if (may_pull(job.repository)) {
       work.jobs.push_back({job.id, job.repository, job.digest, job.platform, is_ready, job.include, job.unpack});
     } else {
       progress = {.finished = true, .error = "the agent has no pull permission on the repository"};
     }
-    if (!is_target) continue;
+    if (!target) continue;
     progress.error = progress.error.substr(0, kErrorBytesMax);
     const std::scoped_lock lock(mutex_);
-    sightings_[job.id][target] = {std::move(progress), system_clock().monotonic()};
+    Sightings& own = sightings_[job.id];
+    const bool has_just_finished = progress.finished && !own[*target].progress.finished;
+    own[*target] = {std::move(progress), system_clock().monotonic()};
+    if (has_just_finished && std::ranges::all_of(own, [](const auto& one) { return one.second.progress.finished; })) {
+      finished_.insert(job.id);
+      finished.notify();
+    }
   }
   return work;
+}
+
+std::set<std::string> Fleet::take_finished() {
+  const std::scoped_lock lock(mutex_);
+  return std::exchange(finished_, {});
+}
+
+void Fleet::add_news(const std::string& id) {
+  const std::scoped_lock lock(mutex_);
+  news_.insert(id);
+  jobs_.changed.notify();
+}
+
+bool Fleet::take_news(const std::string& id) {
+  const std::scoped_lock lock(mutex_);
+  return news_.erase(id) > 0;
 }
 
 void Fleet::forget_ended_jobs() {
   const std::scoped_lock lock(mutex_);
   const Jobs::List jobs = jobs_.local();
-  std::erase_if(sightings_, [&](const auto& entry) {
-    return std::ranges::none_of(*jobs, [&](const Job& job) { return job.is_active() && job.id == entry.first; });
-  });
+  const auto has_ended = [&](const std::string& id) {
+    return std::ranges::none_of(*jobs, [&](const Job& job) { return job.is_active() && job.id == id; });
+  };
+  std::erase_if(sightings_, [&](const auto& entry) { return has_ended(entry.first); });
+  std::erase_if(news_, has_ended);
 }
 
 }  // namespace kraken::preheat

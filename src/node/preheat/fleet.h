@@ -42,6 +42,15 @@ class Fleet {
                 const std::function<bool(const std::string& repository)>& may_pull);
   void forget_ended_jobs();
 
+  /// Returns the jobs that this node's agents have all finished since the last call.
+  std::set<std::string> take_finished();
+  /// Asks the coordinator to sum the job up now.
+  void add_news(const std::string& id);
+  bool take_news(const std::string& id);
+
+  /// Notified when take_finished() has a job.
+  net::Event finished;
+
   // This node's part of select() and collect().
   NodeAgents local_agents() const;
   NodeProgress local_progress(const std::string& id) const;
@@ -57,6 +66,7 @@ class Fleet {
   const MonotonicTime started_ = system_clock().monotonic();
   mutable std::mutex mutex_;
   std::map<std::string, Sightings> sightings_;  // by job
+  std::set<std::string> finished_, news_;       // jobs
 };
 
 }  // namespace kraken::preheat

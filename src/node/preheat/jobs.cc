@@ -46,6 +46,12 @@ void set_agents(Job& job, const std::vector<Setting>& parts) {
 
 std::chrono::milliseconds Job::age() const { return std::chrono::milliseconds(unix_ms() - created_ms); }
 
+std::optional<std::string> Job::target_for(const std::string& name, const std::string& address) const {
+  for (const std::string& target : {name + "@" + address, name})
+    if (agents && agents->contains(target)) return target;
+  return std::nullopt;
+}
+
 // The warning is stored, so that it survives a leader of 0.6.0, which drops the patterns.
 void Job::set_open_patterns(std::vector<std::string> patterns) {
   open_patterns = std::move(patterns);
@@ -73,7 +79,7 @@ Jobs::List Jobs::local() const {
 }
 
 net::Worker Jobs::follow() {
-  constexpr std::chrono::milliseconds kBurst{200};
+  constexpr std::chrono::milliseconds kBurst{20};
   return followed_.follow(
       client_.settings(), metadata::kPreheatPrefix, [this](const auto&) { apply_changes(); }, kBurst);
 }
@@ -83,8 +89,22 @@ void Jobs::apply_changes() {
   if (!jobs) return;
   for (Job& job : *jobs)
     if (lacks_agents(job)) set_agents(job, followed_.below(agent_rows_of(job.id)));
-  const std::scoped_lock lock(mutex_);
-  local_ = std::make_shared<std::vector<Job>>(*std::move(jobs));
+  {
+    const std::scoped_lock lock(mutex_);
+    local_ = std::make_shared<std::vector<Job>>(*std::move(jobs));
+  }
+  changed.notify();
+}
+
+net::Task<> Jobs::wait_for_end(std::string id, Duration timeout) {
+  for (const MonotonicTime deadline = system_clock().monotonic() + timeout;;) {
+    const std::uint64_t seen = changed.version();
+    const Duration left = deadline - system_clock().monotonic();
+    const auto has_ended = [&](const Job& job) { return job.id == id && !job.is_active(); };
+    if (left <= Duration::zero() || std::ranges::any_of(*local(), has_ended)) co_return Result<>();
+    const auto waited = co_await changed.wait(seen, left);
+    if (!waited && waited.error().code == Code::kCancelled) co_return waited;
+  }
 }
 
 net::Task<Jobs::List> Jobs::read() {

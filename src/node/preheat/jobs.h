@@ -54,6 +54,8 @@ struct Job {
 
   bool is_active() const { return summary.state <= State::kRunning; }
   std::chrono::milliseconds age() const;
+  /// The name under which this agent is among `agents`.
+  std::optional<std::string> target_for(const std::string& name, const std::string& address) const;
   /// Also adds or removes the warning that goes with them.
   void set_open_patterns(std::vector<std::string> patterns);
   void fields(this auto& s, auto each) {
@@ -88,6 +90,11 @@ class Jobs {
   net::Task<> add_agents(Job job, Targets agents);
   /// Erases old jobs, and the targets of those that have ended.
   net::Task<> prune();
+  /// Returns once local() shows that the job has ended, or after `timeout`.
+  net::Task<> wait_for_end(std::string id, Duration timeout);
+
+  /// Notified when local() has changed, and by whoever has news of a job.
+  net::Event changed;
 
  private:
   /// Oldest first. Reuses what local() has, so only an active job that is new has no agents.

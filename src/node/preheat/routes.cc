@@ -14,6 +14,7 @@
 #include "src/base/text.h"
 #include "src/net/deadline.h"
 #include "src/node/preheat/coordinator.h"
+#include "src/node/preheat/wakeups.h"
 #include "src/registry/oci/container_image.h"
 #include "src/registry/oci/image_blobs.h"
 
@@ -158,8 +159,12 @@ net::Task<Job> find_job(Service& service, const RequestHead& head, std::string i
   co_return fail(Code::kNotFound, "preheat job not found; see `kraken preheat ls`");
 }
 
-net::Task<api::PreheatJob> get_job(Service& service, const RequestHead& head, api::ById request) {
-  KR_CO_TRY(const Job job, co_await find_job(service, head, request.id));
+net::Task<api::PreheatJob> get_job(Service& service, const RequestHead& head, api::Preheat::Watch request) {
+  KR_CO_TRY(Job job, co_await find_job(service, head, request.id));
+  if (request.wait && job.is_active()) {
+    KR_CO_CHECK(co_await service.jobs->wait_for_end(job.id, api::Preheat::kWaitMax));
+    KR_CO_TRY(job, co_await find_job(service, head, request.id));
+  }
   co_return describe(job);
 }
 
@@ -168,7 +173,7 @@ net::Task<api::PreheatJob> cancel_job(Service& service, const RequestHead& head,
   if (job.by != http::actor_of(head) && !may(head, http::Verb::kPreheat, job.repository))
     co_return fail(Code::kDenied, "only the user who started a job, or an administrator, may cancel it");
   KR_CO_CHECK(co_await service.cancel(job.id));
-  co_return co_await get_job(service, head, request);
+  co_return co_await get_job(service, head, {.id = request.id});
 }
 
 Work hand_out_work(Service& service, const RequestHead& head, Report report) {
@@ -229,7 +234,8 @@ Service::Service(Deps dependencies)
     : deps(std::move(dependencies)),
       jobs(std::make_unique<Jobs>(deps.metadata, deps.settings)),
       fleet(std::make_unique<Fleet>(*jobs, deps.agents, deps.nodes, deps.silence)),
-      coordinator(std::make_unique<Coordinator>(*jobs, *fleet, deps)) {}
+      coordinator(std::make_unique<Coordinator>(*jobs, *fleet, deps)),
+      wakeups(std::make_unique<Wakeups>(*jobs, *fleet, deps)) {}
 
 Service::~Service() = default;
 bool Service::has_work() const { return fleet->has_work(); }
@@ -282,6 +288,10 @@ void add_routes(http::Router& router, Service& service) {
   serve(api::kPreheat.node_agents, [](Service& own) { return own.fleet->local_agents(); });
   serve(api::kPreheat.node_progress,
         [](Service& own, const api::ById& job) { return own.fleet->local_progress(job.id); });
+  serve(api::kPreheat.node_news, [](Service& own, const api::ById& job) {
+    own.fleet->add_news(job.id);
+    return Result<>();
+  });
   serve(api::kTracker.preheat_work, hand_out_work);
 }
 

@@ -7,7 +7,7 @@
 #include "http/router.h"
 #include "src/node/blobs/service.h"
 #include "src/node/metadata/settings_follower.h"
-#include "src/node/peers/nodes.h"
+#include "src/node/peers/agents.h"
 #include "src/node/preheat/fetch.h"
 #include "src/node/tracker/agents.h"
 #include "src/node/work/routes.h"
@@ -18,6 +18,7 @@ namespace kraken::preheat {
 class Jobs;
 class Fleet;
 class Coordinator;
+class Wakeups;
 
 /// All of it outlives the service.
 struct Deps {
@@ -29,6 +30,7 @@ struct Deps {
   catalog::BackendImporter* importer;  // null without backends
   registry::Interfaces images;         // `store` and `aliases`
   const tracker::Agents& agents;
+  const peers::Agents& agent_calls;
   const peers::Nodes& nodes;
   /// See Fleet::Silence.
   std::function<Duration(const std::string& label)> silence;
@@ -50,6 +52,7 @@ struct Service final : kraken::jobs::ClusterJobs {
   const std::unique_ptr<Jobs> jobs;
   const std::unique_ptr<Fleet> fleet;
   const std::unique_ptr<Coordinator> coordinator;
+  const std::unique_ptr<Wakeups> wakeups;
 };
 
 void add_routes(http::Router& router, Service& service);
