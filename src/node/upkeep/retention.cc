@@ -7,6 +7,7 @@
 #include "src/base/log.h"
 #include "src/base/metrics.h"
 #include "src/core/repository_pattern.h"
+#include "src/net/parallel.h"
 #include "src/node/catalog/lookup.h"
 #include "src/node/metadata/client_ask.h"
 #include "src/node/metadata/image.h"
@@ -22,6 +23,7 @@ using metadata::ShardId;
 using metadata::state::NamedTag;
 
 constexpr std::uint32_t kPage = 500;
+constexpr std::uint32_t kRemovalsAtOnce = 256;
 /// Of a repository's tags so many may go unasked, even where they are most of them.
 constexpr std::size_t kFew = 10;
 
@@ -125,25 +127,39 @@ net::Task<void> Retention::execute(jobs::Run& run, ShardId shard, bool is_schedu
               "repository={} tags={} of={} what=\"skipped because most tags would be deleted; run `kraken retention "
               "run` to delete them\"",
               held.repository.str(), held.going, held.tags);
-  for (const Going& going : found.going) {
-    const auto is_held = [&](const RetentionPlan::Held& held) { return held.repository == going.repository; };
-    if (going.tag && std::ranges::any_of(found.held, is_held)) continue;
+  std::erase_if(found.going, [&](const Going& going) {
+    return going.tag && std::ranges::count(found.held, going.repository, &RetentionPlan::Held::repository) > 0;
+  });
+  for (std::span<const Going> left = found.going; !left.empty();) {
     KR_CO_CHECK(co_await throttle_.end_step(step));
-    step = throttle_.begin_step();
+    step = throttle_.begin_step(kRemovalsAtOnce);
     KR_CO_CHECK(run.check());
     if (is_scheduled && rules_() != rules)  // The plan may have seen a protection end, but not its review begin.
       co_return fail(Code::kUnavailable, "the rules changed meanwhile, so this shard is planned again later");
-    if (!run.record.dry_run) {
-      KR_CO_TRY(const bool has_gone, co_await remove(going));
-      if (!has_gone) continue;
-    }
-    KR_CO_CHECK(co_await report(run, going, going.tag ? &*going.tag : nullptr));
-    for (const NamedTag& signature : going.signatures) KR_CO_CHECK(co_await report(run, going, &signature));
+    const auto some = left.first(std::min<std::size_t>(step.size, left.size()));
+    left = left.subspan(some.size());
+    KR_CO_CHECK(co_await remove_all(run, some));
   }
   KR_CO_CHECK(co_await throttle_.end_step(step));
   if (cache_ != nullptr && !is_scheduled && is_for_all)
     KR_CO_CHECK(co_await cache_->expire(run, shard));  // it has its own schedule
   co_return Result<>{};
+}
+
+net::Task<void> Retention::remove_all(jobs::Run& run, std::span<const Going> some) const {
+  std::vector<Result<bool>> outcomes(some.size(), true);
+  if (!run.record.dry_run) {
+    std::vector<net::Task<bool>> removals;
+    for (const Going& going : some) removals.push_back(remove(going));
+    outcomes = co_await net::parallel(std::move(removals), some.size());
+  }
+  for (std::size_t i = 0; i < some.size(); ++i) {
+    if (!outcomes[i].value_or(false)) continue;
+    KR_CO_CHECK(co_await report(run, some[i], some[i].tag ? &*some[i].tag : nullptr));
+    for (const NamedTag& signature : some[i].signatures) KR_CO_CHECK(co_await report(run, some[i], &signature));
+  }
+  for (const Result<bool>& outcome : outcomes) KR_CO_CHECK(outcome);
+  co_return Result<>();
 }
 
 net::Task<RetentionPlan> Retention::plan_by(RetentionRules rules, ShardId shard) const {

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -71,6 +72,8 @@ class Retention {
 
  private:
   net::Task<void> execute(jobs::Run& run, metadata::ShardId shard, bool is_scheduled) const;
+  /// Removes these together, so that their log entries share syncs, and reports those that went.
+  net::Task<void> remove_all(jobs::Run& run, std::span<const Going> some) const;
   net::Task<RetentionPlan> plan_by(RetentionRules rules, metadata::ShardId shard) const;
   net::Task<void> plan_untagged(const RetentionRules& rules, metadata::ShardId shard, Now now,
                                 RetentionPlan& plan) const;
