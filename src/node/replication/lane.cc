@@ -21,6 +21,11 @@ bool is_trouble(Code code) {
   return std::ranges::find(kTrouble, code) != std::end(kTrouble);
 }
 
+/// The images for Uber Kraken share no slots for their blobs.
+std::uint32_t running_max(const Lane::Options& options, const Remote& remote) {
+  return remote.settings().type == "stock" ? std::min(options.running_max, 4U) : options.running_max;
+}
+
 metrics::Counter& failures_of(const std::string& remote, Code code) {
   return metrics::counter("kraken_replication_failures_total",
                           "Failed attempts to replicate a tag or manifest to a remote",
@@ -39,7 +44,7 @@ Lane::Lane(Options options, std::shared_ptr<const Remote> remote, const Content&
       values_(metrics::counter("kraken_replication_sent_total", "Tags and manifests replicated to a remote",
                                {{"remote", remote_.name()}})),
       waiting_(remote_.name()),
-      places_(options.running_max, options.queued_max) {
+      places_(running_max(options, remote_), options.running_max + options.queued_max - running_max(options, remote_)) {
   failures_of(remote_.name(), Code::kUnavailable);  // served from the start
   if (remote_.settings().type == "stock") {
     auto made = std::make_unique<StockTarget>(remote_, server_, client, content, bytes_);

@@ -17,8 +17,8 @@ namespace kraken::remotes {
 class Lane {
  public:
   struct Options {
-    std::uint32_t running_max = 4;
-    std::uint32_t queued_max = 60;
+    std::uint32_t running_max = 32;  // Uploads bounds their blobs
+    std::uint32_t queued_max = 32;
     Duration soon = std::chrono::seconds(1);         // until a task that found no place looks again
     Duration backoff_min = std::chrono::seconds(1);  // of a remote that fails, doubled with each failure
     Duration backoff_max = std::chrono::seconds(15);

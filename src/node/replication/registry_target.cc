@@ -12,7 +12,7 @@
 namespace kraken::remotes {
 namespace {
 
-constexpr std::size_t kBlobsAtOnce = 4;        // of one image
+constexpr std::size_t kPlatformsAtOnce = 4;
 constexpr int kDepthMax = 2 * kIndexDepthMax;  // indexes in indexes, and what is attached to what is attached
 constexpr std::size_t kAnswerBytesMax = 64 << 10;
 
@@ -53,7 +53,7 @@ net::Task<bool> RegistryTarget::meet() {
   has_met_ = true;
   if (is_one) {
     remote_.learn_cluster(cluster);
-    uploads_.use_chunks();
+    uploads_.expect_kraken();
   }
   co_return is_one;
 }
@@ -163,15 +163,19 @@ net::Task<void> RegistryTarget::send_part(Repository repository, const metadata:
   if (there && row.subject) KR_CO_CHECK(co_await list_referrer(repository, digest, name_of(digest)));
   if (there && !renews) co_return Result<>();
 
-  std::vector<net::Task<void>> blobs;
+  std::vector<net::Task<void>> platforms, blobs;
   for (const Digest& reference : there ? std::vector<Digest>() : row.references) {
-    if (find_part(reference) != image.manifests.end()) {
+    const auto child = find_part(reference);
+    if (child == image.manifests.end()) {
+      blobs.push_back(uploads_.send(repository, reference, name_of(reference)));
+    } else if (Manifest::is_index_type(child->row.media_type)) {  // It may share platforms with the others.
       KR_CO_CHECK(co_await send_part(repository, image, reference, false, seen));
     } else {
-      blobs.push_back(uploads_.send(repository, reference, name_of(reference)));
+      platforms.push_back(send_part(repository, image, reference, false, seen));
     }
   }
-  for (const auto& sent : co_await net::parallel(std::move(blobs), kBlobsAtOnce)) KR_CO_CHECK(sent);
+  for (const auto& sent : co_await net::parallel(std::move(platforms), kPlatformsAtOnce)) KR_CO_CHECK(sent);
+  for (const auto& sent : co_await net::parallel(std::move(blobs), net::TransferSlots::kSmallAtOnce)) KR_CO_CHECK(sent);
   KR_CO_TRY(auto itself, co_await content_.untagged(repository, digest));
   if (!itself || itself->is_deleted) co_return fail(Code::kPending, "{} was deleted during replication", digest.str());
   co_return co_await put(*std::move(itself), row.media_type,

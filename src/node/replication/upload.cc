@@ -12,7 +12,6 @@ namespace {
 constexpr std::uint64_t kChunkBytes = 64 << 20;
 constexpr std::uint64_t kChunkBytesMin = 256 << 10;
 constexpr int kBreaksMax = 5;  // in a row, without a byte in between
-constexpr Duration kBusyPoll = std::chrono::milliseconds(200);
 constexpr std::size_t kSentMax = 10'000;
 constexpr std::size_t kBrokenMax = 1000;
 
@@ -25,37 +24,44 @@ bool is_refusal(const Error& error) {
 
 }  // namespace
 
-void Uploads::use_chunks() { chunk_bytes_ = chunk_bytes_.value_or(kChunkBytes); }
+void Uploads::expect_kraken() {
+  is_kraken_ = true;
+  chunk_bytes_ = chunk_bytes_.value_or(kChunkBytes);
+}
 
 net::Task<void> Uploads::send(Repository repository, Digest digest, DigestName name) {
-  while (busy_.contains(digest)) KR_CO_CHECK(co_await net::sleep_for(kBusyPoll));
+  while (busy_.contains(digest)) KR_CO_CHECK(co_await less_busy_.wait(less_busy_.version(), std::chrono::days(1)));
   struct Busy {
-    std::set<Digest>& all;
+    Uploads& uploads;
     const Digest digest;
-    ~Busy() { all.erase(digest); }
-  } const busy{busy_, digest};
+    ~Busy() {
+      uploads.busy_.erase(digest);
+      uploads.less_busy_.notify();
+    }
+  } const busy{*this, digest};
   busy_.insert(digest);
+  KR_CO_TRY(const auto size, co_await content_.size(digest));
+  KR_CO_TRY(const auto slot, co_await slots_.take(size.value_or(0)));
   auto there = co_await server_.ask_well(
       request_of(http::Method::kHead, server_.path(repository, "blobs/" + name.str())), repository.str());
   if (!there && there.error().code != Code::kNotFound) co_return std::unexpected(std::move(there).error());
-  if (!there) KR_CO_CHECK(co_await send_missing(repository, digest, name));
+  if (!there && !size) co_return fail(Code::kPending, "this cluster does not have {}", digest.str());
+  if (!there) KR_CO_CHECK(co_await send_missing(repository, digest, name, size.value_or(0)));
   if (sent_.size() >= kSentMax) sent_.clear();
   sent_.insert_or_assign(digest, std::move(repository));
   co_return Result<>();
 }
 
-net::Task<void> Uploads::send_missing(Repository repository, Digest digest, DigestName name) {
-  KR_CO_TRY(const auto size, co_await content_.size(digest));
-  if (!size) co_return fail(Code::kPending, "this cluster does not have {}", digest.str());
+net::Task<void> Uploads::send_missing(Repository repository, Digest digest, DigestName name, std::uint64_t size) {
   std::optional<std::uint64_t> chunk_bytes = chunk_bytes_;
   for (bool is_limited = false;;) {
-    const auto sent = co_await upload(repository, digest, name, *size, chunk_bytes);
+    const auto sent = co_await upload(repository, digest, name, size, chunk_bytes);
     if (sent && is_limited) chunk_bytes_ = chunk_bytes;
     if (sent) co_return sent;
     is_limited = sent.error().code == Code::kTooLarge;
     // Some proxies close the connection instead of returning 413.
     const bool was_cut = !chunk_bytes && sent.error().code == Code::kClosed;
-    const std::uint64_t refused = std::min(*size, chunk_bytes.value_or(*size));
+    const std::uint64_t refused = std::min(size, chunk_bytes.value_or(size));
     if (!(is_limited || was_cut) || refused <= kChunkBytesMin) co_return sent;
     chunk_bytes = std::min(kChunkBytes, std::bit_floor(refused - 1));
   }
@@ -63,7 +69,7 @@ net::Task<void> Uploads::send_missing(Repository repository, Digest digest, Dige
 
 net::Task<void> Uploads::upload(Repository repository, Digest digest, DigestName name, std::uint64_t size,
                                 std::optional<std::uint64_t> chunk_bytes) {
-  KR_CO_TRY(auto session, co_await begin(repository, digest, name));
+  KR_CO_TRY(auto session, co_await begin(repository, digest, name, size));
   if (!session) co_return Result<>();
   Result<> sent;
   if (chunk_bytes || session->offset() > 0) {
@@ -110,7 +116,8 @@ net::Task<void> Uploads::send_rest(Session& session, Digest digest, std::uint64_
   co_return Result<>();
 }
 
-net::Task<std::optional<Uploads::Session>> Uploads::begin(Repository repository, Digest digest, DigestName name) {
+net::Task<std::optional<Uploads::Session>> Uploads::begin(Repository repository, Digest digest, DigestName name,
+                                                          std::uint64_t size) {
   if (const auto broken = broken_.find({repository, digest}); broken != broken_.end()) {
     Session session = std::move(broken->second);
     broken_.erase(broken);
@@ -127,6 +134,13 @@ net::Task<std::optional<Uploads::Session>> Uploads::begin(Repository repository,
     if (is_mounted) co_return *is_mounted ? std::nullopt : std::optional(std::move(session));
     // A refusal may only mean that the login cannot read the other repository.
     if (!is_refusal(is_mounted.error())) co_return std::unexpected(is_mounted.error());
+  }
+  if (is_kraken_ && size > 0 && size <= net::TransferSlots::kSmallBytesMax) {
+    KR_CO_TRY(auto whole, co_await content_.open(digest, 0, size));
+    KR_CO_TRY(const bool is_stored, co_await session.start_with(std::move(name), {std::move(whole), size}));
+    if (!is_stored) co_return session;
+    bytes_.add(static_cast<double>(size));
+    co_return std::nullopt;
   }
   KR_CO_CHECK(co_await session.start(std::move(name)));
   co_return session;

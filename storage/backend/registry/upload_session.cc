@@ -28,7 +28,18 @@ net::Task<> UploadSession::start(DigestName name) {
 }
 
 net::Task<bool> UploadSession::mount(DigestName name, std::string from) {
-  auto post = request(http::Method::kPost, fmt::format("mount={}&from={}", name.str(), http::query_escape(from)));
+  return store_or_start(
+      request(http::Method::kPost, fmt::format("mount={}&from={}", name.str(), http::query_escape(from))));
+}
+
+net::Task<bool> UploadSession::start_with(DigestName name, http::BodySource whole) {
+  auto post = request(http::Method::kPost, "digest=" + http::query_escape(name.str()));
+  post.headers.set("Content-Type", "application/octet-stream");
+  post.body = std::move(whole);
+  return store_or_start(std::move(post));
+}
+
+net::Task<bool> UploadSession::store_or_start(http::ClientRequest post) {
   KR_CO_TRY(const auto response, co_await call(std::move(post)));
   if (response.status == 201) co_return true;
   KR_CO_CHECK(follow_location(response));

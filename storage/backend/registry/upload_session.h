@@ -28,6 +28,8 @@ class UploadSession {
   net::Task<> start(DigestName name);
   /// Returns true if the registry took the blob from its repository `from`. Otherwise the session has started.
   net::Task<bool> mount(DigestName name, std::string from);
+  /// Sends the whole blob, and returns true if the registry has stored it. Otherwise the session has started, empty.
+  net::Task<bool> start_with(DigestName name, http::BodySource whole);
   /// Asks how many bytes have arrived, as after a broken request.
   net::Task<> refresh();
   /// Sends the bytes that follow `offset()`. REQUIRES: `chunk` has a length, here and below.
@@ -40,6 +42,7 @@ class UploadSession {
 
  private:
   http::ClientRequest request(http::Method method, std::string_view query = {}) const;
+  net::Task<bool> store_or_start(http::ClientRequest post);
   net::Task<> commit(DigestName name, decltype(http::ClientRequest::body) rest, std::uint64_t bytes);
   /// Also reads the response's body, so that its connection can be used again.
   net::Task<http::ClientResponse> call(http::ClientRequest request);
