@@ -1,7 +1,10 @@
 #include "tools/client/layout_pull.h"
 
 #include <algorithm>
+#include <array>
 #include <nlohmann/json.hpp>
+#include <set>
+#include <span>
 
 #include "src/base/file.h"
 #include "storage/backend/listing_bounds.h"
@@ -13,6 +16,7 @@ namespace fs = std::filesystem;
 using json = nlohmann::ordered_json;
 
 constexpr std::size_t kAttachmentsMax = 10'000;
+constexpr std::size_t kSubjectsAtOnce = 16;
 constexpr backend::ListingBounds::Limits kAttachmentLimits{
     .items = kAttachmentsMax, .bytes = 256 << 20, .idle_pages = 100};
 
@@ -21,27 +25,62 @@ Result<json> entries_if_any(const fs::path& layout) {
   return read_index(layout);
 }
 
-/// Appends the digests of the manifests that it has written to `pulled`, unless they are there.
-Result<LayoutManifest> pull_image(const Transfer& blobs, const std::string& reference, std::vector<Digest>& pulled,
-                                  int depth = 0) {
-  if (depth > kIndexDepthMax) return fail(Code::kInvalidArgument, "indexes are nested too deep");
-  blobs.observer.step("the manifest");
-  KR_TRY(std::string body, blobs.registry.run(blobs.registry.get_manifest(reference)));
-  KR_TRY(LayoutManifest manifest, LayoutManifest::of(std::move(body)));
-  std::vector<artifact::File> files;
-  for (const Descriptor& part : manifest.parsed.references) {
-    if (part.is_child()) {
-      KR_CHECK(pull_image(blobs, part.digest.str(), pulled, depth + 1));
-    } else {
-      files.push_back({part.digest.hex(), part.digest, part.size});
+/// Reads an image's manifests, each level of its indexes at once.
+class ManifestWalk {
+ public:
+  explicit ManifestWalk(Registry& registry) : registry_(registry) {}
+
+  /// The deepest level comes first, and the image's own manifest last.
+  Result<std::vector<LayoutManifest>> run(const std::string& reference) {
+    std::vector<LayoutManifest> all;
+    std::set<Digest> seen;
+    std::vector<std::string> level{reference};
+    for (int depth = 0; !level.empty(); ++depth) {
+      if (depth > kIndexDepthMax) return fail(Code::kInvalidArgument, "indexes are nested too deep");
+      std::vector<std::string> bodies(level.size());
+      KR_CHECK(for_each_request(registry_, level.size(), [&](std::size_t i) { return read(level[i], bodies[i]); }));
+      level.clear();
+      auto place = all.begin();
+      for (std::string& body : bodies) {
+        KR_TRY(LayoutManifest manifest, LayoutManifest::of(std::move(body)));
+        for (const Descriptor& part : manifest.parsed.references)
+          if (part.is_child() && seen.insert(part.digest).second) level.push_back(part.digest.str());
+        place = all.insert(place, std::move(manifest)) + 1;
+      }
     }
+    return all;
   }
+
+ private:
+  static constexpr std::size_t kBytesMax = 256 << 20;
+
+  net::Task<> read(std::string reference, std::string& body) {
+    KR_CO_TRY(body, co_await registry_.get_manifest(std::move(reference)));
+    bytes_ += body.size();
+    if (bytes_ > kBytesMax) co_return fail(Code::kTooLarge, "the image's manifests exceed {} MiB", kBytesMax >> 20);
+    co_return Result<>();
+  }
+
+  Registry& registry_;
+  std::size_t bytes_ = 0;
+};
+
+/// Appends the digests of the manifests that it has written to `pulled`, unless they are there.
+Result<LayoutManifest> pull_image(const Transfer& blobs, const std::string& reference, std::vector<Digest>& pulled) {
+  blobs.observer.step("the manifest");
+  KR_TRY(auto manifests, ManifestWalk(blobs.registry).run(reference));
+  std::vector<artifact::File> files;
+  for (const LayoutManifest& manifest : manifests)
+    for (const Descriptor& part : manifest.parsed.references)
+      if (!part.is_child()) files.push_back({part.digest.hex(), part.digest, part.size});
   KR_TRY(const UniqueFd lock, blobs.lock());
   KR_TRY(Survey survey, blobs.survey(std::move(files)));
   KR_CHECK(blobs.download(std::move(survey)));
-  KR_CHECK(file::replace(blobs.root / manifest.digest.hex(), manifest.body));
-  if (std::ranges::count(pulled, manifest.digest) == 0) pulled.push_back(manifest.digest);
-  return manifest;
+  for (const LayoutManifest& manifest : manifests) {
+    KR_CHECK(file::replace(blobs.root / manifest.digest.hex(), manifest.body));
+    if (std::ranges::count(pulled, manifest.digest) == 0) pulled.push_back(manifest.digest);
+  }
+  return std::move(manifests.back());
 }
 
 json entry_for(const LayoutManifest& manifest, const LayoutName& name) {
@@ -62,51 +101,67 @@ net::Task<> get_page(Registry& registry, std::string path, std::string& body, st
 }
 
 /// Appends their digests to `found`.
-Result<> list_referrers(Registry& registry, const Digest& subject, std::vector<std::string>& found) {
+net::Task<> list_referrers(Registry& registry, Digest subject, std::vector<std::string>& found) {
   backend::ListingBounds bounds(kAttachmentLimits);
   for (std::string path = "referrers/" + subject.str(); !path.empty();) {
     std::string body, link;
     const std::uint64_t no_progress = 0;
-    KR_CHECK(registry.run(with_retries(no_progress, [&] { return get_page(registry, path, body, link); })));
+    KR_CO_CHECK(co_await with_retries(no_progress, [&] { return get_page(registry, path, body, link); }));
     const auto list = Manifest::parse(body, media_type::kOciIndex);
-    if (!list) return fail(Code::kProtocol, "the referrers: {}", list.error().detail);
+    if (!list) co_return fail(Code::kProtocol, "the referrers: {}", list.error().detail);
     for (const Descriptor& referrer : list->references) found.push_back(referrer.digest.str());
-    KR_CHECK(bounds.add_page(list->references.size(), body.size(), "of referrers"));
+    KR_CO_CHECK(bounds.add_page(list->references.size(), body.size(), "of referrers"));
     path = link.starts_with('<') ? link.substr(1, link.find('>') - 1) : "";
   }
-  return {};
+  co_return Result<>();
 }
 
-/// The digests of its referrers, and its tags by cosign's convention. It sets `doubt` if there may be more.
-std::vector<std::string> find_attachments(Registry& registry, const Digest& subject, std::optional<Error>& doubt) {
-  std::vector<std::string> found;
-  std::vector<std::string> suffixes{".sig", ".att", ".sbom"};
-  if (const auto listed = list_referrers(registry, subject, found); !listed) {
+/// Looks for the tag with this suffix by cosign's convention, or without a suffix for the referrers. It sets `doubt` if
+/// there may be more than it has appended to `found`.
+net::Task<> look_for(Registry& registry, Digest subject, std::string suffix, std::vector<std::string>& found,
+                     std::optional<Error>& doubt) {
+  if (suffix.empty()) {
+    const auto listed = co_await list_referrers(registry, subject, found);
+    if (listed) co_return listed;
     const Code code = listed.error().code;
     const bool lacks_api = code == Code::kNotFound || code == Code::kInvalidArgument || code == Code::kUnsupported;
     if (!lacks_api || !found.empty()) doubt = listed.error();
-    suffixes.emplace_back();
   }
-  for (const std::string& suffix : suffixes) {
-    const std::string tag = referrers_tag(subject) + suffix;
-    auto head = registry.request(http::Method::kHead, "manifests/" + tag);
-    head.headers.set("Accept", backend::accepting_manifests().get("Accept").value());
-    const auto there = registry.run(registry.call(std::move(head), tag));
-    if (there) found.push_back(tag);
-    if (!there && there.error().code != Code::kNotFound) doubt = there.error();
-  }
-  return found;
+  const std::string tag = referrers_tag(subject) + suffix;
+  auto head = registry.request(http::Method::kHead, "manifests/" + tag);
+  head.headers.set("Accept", backend::accepting_manifests().get("Accept").value());
+  const auto there = co_await registry.call(std::move(head), tag);
+  if (there) found.push_back(tag);
+  if (!there && there.error().code != Code::kNotFound) doubt = there.error();
+  co_return Result<>();
+}
+
+/// Digests and tags. It sets `doubt` if there may be more.
+std::vector<std::string> find_attachments(Registry& registry, std::span<const Digest> subjects,
+                                          std::optional<Error>& doubt) {
+  constexpr std::array kSuffixes{"", ".sig", ".att", ".sbom"};
+  std::vector<std::vector<std::string>> found(subjects.size() * kSuffixes.size());
+  const auto asked = for_each_request(registry, found.size(), [&](std::size_t i) {
+    return look_for(registry, subjects[i / kSuffixes.size()], kSuffixes.at(i % kSuffixes.size()), found[i], doubt);
+  });
+  if (!asked) doubt = asked.error();
+  std::vector<std::string> all;
+  for (const auto& some : found) all.insert(all.end(), some.begin(), some.end());
+  return all;
 }
 
 /// Of `subjects`, and then of their attachments. Returns why some may be missing.
 std::optional<Error> pull_attachments(const Transfer& blobs, const LayoutName& name, std::vector<Digest> subjects,
                                       json& entries) {
   std::optional<Error> doubt;
-  for (std::size_t i = 0; i < subjects.size() && !(doubt && doubt->retryable()); ++i) {
+  for (std::size_t next = 0; next < subjects.size() && !(doubt && doubt->retryable());) {
     if (subjects.size() > kAttachmentsMax)
       return Error{Code::kTooLarge, fmt::format("it has more than {} of them", kAttachmentsMax)};
     blobs.observer.step("the list of signatures");
-    for (const std::string& reference : find_attachments(blobs.registry, subjects[i], doubt)) {
+    const std::size_t count = std::min(subjects.size() - next, kSubjectsAtOnce);
+    const auto references = find_attachments(blobs.registry, std::span(subjects).subspan(next, count), doubt);
+    next += count;
+    for (const std::string& reference : references) {
       const std::size_t known = subjects.size();
       const auto one = pull_image(blobs, reference, subjects);
       if (!one) return one.error();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <span>
 
 #include "src/base/json.h"
 #include "tools/client/attachment_lists.h"
@@ -62,6 +63,7 @@ class Staging {
       : registry_(registry), observer_(observer), layout_(layout), image_(image) {}
 
   Result<StagedImage> run() {
+    KR_CHECK(store_platforms());
     KR_TRY(Sent sent, send(image_.digest, 0));
     if (!sent) return lacks("image");
     StagedImage staged{*std::move(sent)};
@@ -94,6 +96,40 @@ class Staging {
                       pushed.str()));
   }
 
+  /// Sends the blobs of all platforms together, and then their manifests. It leaves the others, which lack a part or
+  /// have a subject, to `send`.
+  Result<> store_platforms() {
+    KR_TRY(const std::vector<Digest> digests, layout_.manifests_below(image_.digest));
+    std::vector<LayoutManifest> platforms;
+    std::vector<artifact::File> files;
+    for (const Digest& digest : std::span(digests).subspan(1)) {
+      auto manifest = layout_.manifest(digest);
+      if (!manifest || manifest->digest != digest || manifest->parsed.subject) continue;
+      const auto& parts = manifest->parsed.references;
+      if (!std::ranges::all_of(parts, [this](const Descriptor& part) { return !part.is_child() && may_have(part); }))
+        continue;
+      for (const Descriptor& part : parts) files.push_back(file_of(part));
+      platforms.push_back(*std::move(manifest));
+    }
+    if (platforms.empty()) return {};
+    KR_CHECK(transfer_.upload(std::move(files)));
+    observer_.step("the manifests to be committed");
+    KR_CHECK(for_each_request(registry_, platforms.size(), [&](std::size_t i) {
+      return registry_.put_manifest(platforms[i].digest.str(), platforms[i].parsed.media_type, platforms[i].body);
+    }));
+    for (const LayoutManifest& platform : platforms) stored_.insert(platform.digest);
+    return {};
+  }
+
+  artifact::File file_of(const Descriptor& blob) const {
+    return {layout_.path_of(blob.digest), blob.digest, blob.size};
+  }
+
+  bool may_have(const Descriptor& blob) const {
+    std::error_code unknown;
+    return std::filesystem::exists(layout_.root / layout_.path_of(blob.digest), unknown) || unknown;
+  }
+
   /// Sends all that the manifest references.
   Result<Sent> send(const Digest& digest, int depth) {
     if (depth > kIndexDepthMax) return fail(Code::kInvalidArgument, "indexes are nested too deep");
@@ -105,7 +141,7 @@ class Staging {
     KR_CHECK(manifest);
     if (manifest->digest != digest)
       return fail(Code::kDigestMismatch, "{} does not match its digest; copy it again", layout_.path_of(digest));
-    KR_TRY(const bool is_whole, send_blobs(manifest->parsed));
+    KR_TRY(const bool is_whole, stored_.contains(digest) ? Result<bool>(true) : send_blobs(manifest->parsed));
     if (!is_whole) return Sent();
     return send_children(*std::move(manifest), depth);
   }
@@ -115,20 +151,18 @@ class Staging {
     std::vector<artifact::File> files;
     for (const Descriptor& part : manifest.references) {
       if (part.is_child()) continue;
-      const std::string path = layout_.path_of(part.digest);
-      if (std::error_code unknown; std::filesystem::exists(layout_.root / path, unknown) || unknown) {
-        files.push_back({path, part.digest, part.size});
+      if (may_have(part)) {
+        files.push_back(file_of(part));
         continue;
       }
       auto head = registry_.request(http::Method::kHead, "blobs/" + part.digest.str());
-      const auto there = registry_.run(registry_.call(std::move(head), path));
+      const auto there = registry_.run(registry_.call(std::move(head), layout_.path_of(part.digest)));
       if (there) continue;
       if (there.error().code != Code::kNotFound) return std::unexpected(there.error());
       missing_.push_back("blob " + part.digest.str());
       return false;
     }
-    const Transfer transfer{registry_, observer_, layout_.root};
-    KR_CHECK(transfer.upload(std::move(files)));
+    KR_CHECK(transfer_.upload(std::move(files)));
     return true;
   }
 
@@ -232,6 +266,7 @@ class Staging {
   Observer& observer_;
   const Layout& layout_;
   const LayoutImage& image_;
+  const Transfer transfer_{registry_, observer_, layout_.root};
   std::set<Digest> stored_;
   std::set<Digest> left_out_;         // manifests that are missing, or that a smaller index replaces
   std::vector<std::string> missing_;  // for the user

@@ -86,7 +86,7 @@ class Registry {
   net::Semaphore first_turn_{1, kWaitingMax};
   std::optional<Result<>> first_result_;  // whether the server took the login in the first request
   net::Loop loop_{"registry"};
-  net::FilePool pool_{8, 64};
+  net::FilePool pool_{8, 256};
   http::Client http_{pool_, limits_for(target_)};
   std::optional<backend::RegistryClient> client_;
 };

@@ -4,36 +4,29 @@
 
 #include "src/base/file.h"
 #include "src/base/printable.h"
-#include "src/net/parallel.h"
+#include "src/net/each.h"
+#include "src/net/transfer_slots.h"
 #include "storage/backend/http_service.h"
 
 namespace kraken::client {
 namespace {
 
-constexpr std::size_t kFilesAtOnce = 8;
+constexpr std::size_t kLargeFilesAtOnce = 8;
 constexpr int kFailuresMax = 6;
-
-net::Task<> unless_failed(Result<>& first, const std::function<net::Task<>(artifact::File&)>& work,
-                          artifact::File& file) {
-  KR_CO_CHECK(first);
-  auto result = co_await work(file);
-  if (first) first = result;
-  co_return result;
-}
-
-net::Task<> run_each(std::vector<artifact::File>& files, const std::function<net::Task<>(artifact::File&)>& work) {
-  Result<> first;
-  std::vector<net::Task<>> tasks;
-  for (artifact::File& file : files) tasks.push_back(unless_failed(first, work, file));
-  (void)co_await net::parallel(std::move(tasks), kFilesAtOnce);
-  co_return first;
-}
 
 }  // namespace
 
 Result<> for_each_file(Registry& registry, std::vector<artifact::File>& files,
                        const std::function<net::Task<>(artifact::File&)>& work) {
-  return registry.run(run_each(files, work));
+  std::vector<std::uint64_t> sizes;
+  sizes.reserve(files.size());
+  for (const artifact::File& file : files) sizes.push_back(file.bytes);
+  net::TransferSlots slots(kLargeFilesAtOnce);
+  return registry.run(slots.for_each(std::move(sizes), [&](std::size_t i) { return work(files[i]); }));
+}
+
+Result<> for_each_request(Registry& registry, std::size_t count, std::function<net::Task<>(std::size_t)> request) {
+  return registry.run(net::for_each_index(count, net::TransferSlots::kSmallAtOnce, std::move(request)));
 }
 
 net::Task<> with_retries(const std::uint64_t& position, std::function<net::Task<>()> attempt) {

@@ -57,9 +57,11 @@ struct Transfer {
   Result<> download(Survey found) const;
 };
 
-/// Runs `work` for eight files at a time, and begins no other after a failure.
+/// Runs `work` for eight large or 64 small files at a time, and begins no other after a failure.
 Result<> for_each_file(Registry& registry, std::vector<artifact::File>& files,
                        const std::function<net::Task<>(artifact::File&)>& work);
+/// Runs `request` for each index below `count`, as it would for small files.
+Result<> for_each_request(Registry& registry, std::size_t count, std::function<net::Task<>(std::size_t)> request);
 /// Repeats `attempt` after transient errors, until it has failed six times without advancing `position`.
 net::Task<> with_retries(const std::uint64_t& position, std::function<net::Task<>()> attempt);
 /// Adds the whole file to `hasher`, and returns its size.
