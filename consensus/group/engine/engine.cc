@@ -64,6 +64,8 @@ void Engine::turn() {
     more = server_.has_work() || client_.has_work() || router_.has_local_replies();
   }
   if (more) context_.request_turn();
+  // Leaders wait for this before they move further replicas here.
+  if (reported_copies_ > 0 && replicas_.report().snapshots < reported_copies_) send_report();
   peers_.flush();  // first, because the followers' writes have further to go
   replicas_.submit();
   if (!context_.answers.empty()) context_.answers.deliver();
@@ -93,10 +95,16 @@ void Engine::tick() {
   if (now >= next_maintenance_) maintain();
 }
 
+void Engine::send_report() {
+  const Report report = replicas_.report();
+  reported_copies_ = report.snapshots;
+  connectivity_.send_report(report);
+}
+
 void Engine::maintain() {
   next_maintenance_ = context_.now() + context_.tuning.maintenance;
   catch_up_.compact_logs();
-  connectivity_.send_report(replicas_.report());
+  send_report();
   connectivity_.update_links();
   formation_.check_filled();
   ring_changes_.check_adoption();
@@ -228,7 +236,7 @@ void Engine::on_peer_down(std::size_t peer) {
   router_.expire(peer);
   replicas_.on_peer_down(peer);
   // Report at once, so that others do not mistake a dead node for a cut link.
-  connectivity_.send_report(replicas_.report());
+  send_report();
   connectivity_.update_links();
 }
 

@@ -91,6 +91,7 @@ class Engine final : private ReplicaSet::Listener, private Router::Handler {
   bool begin_event();
   void tick();
   void maintain();
+  void send_report();
 
   // Each part refers only to parts above it.
   Context context_;
@@ -119,6 +120,7 @@ class Engine final : private ReplicaSet::Listener, private Router::Handler {
                          client_,  formation_, ring_changes_, mover_};
 
   MonotonicTime next_tick_{}, next_moves_{}, next_maintenance_{};
+  std::uint32_t reported_copies_ = 0;  // Report::snapshots, as last sent to all
   std::function<void(ShardId, bool)> on_leadership_;
   AddressCallback on_address_;
 };

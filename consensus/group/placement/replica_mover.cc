@@ -10,7 +10,8 @@
 namespace kraken::group {
 namespace {
 
-constexpr unsigned kInboundMax = 2;
+constexpr unsigned kInboundMax = 32;
+constexpr Duration kQuickCopy = std::chrono::seconds(1);
 constexpr Duration kReportAgain = std::chrono::seconds(5);
 
 }  // namespace
@@ -52,14 +53,18 @@ bool ReplicaMover::advance() {
     for (const raft::Core::Peer& peer : replica->core.peers())
       if (peer.voter && context_.now() - peer.last_contact < context_.options.timings.election_min) ++responsive;
     by_urgency.emplace(responsive, replica);
-    for (const auto& [id, learner] : state.memory.learners)
-      if (!learner.caught_up) ++inbound[raft::member_of(id)];
+    for (const auto& [id, learner] : state.memory.learners) {
+      if (learner.caught_up) continue;
+      ++inbound[raft::member_of(id)];
+      if (context_.now() - learner.round_began > kQuickCopy) width_ = kInboundMin;
+    }
   }
   double moving = 0;
   for (const auto& [responsive, replica] : by_urgency) {
     move(*replica, inbound);
     if (!move_of(replica->shard).phase.empty()) ++moving;
   }
+  if (moving == 0) width_ = kInboundMin;
   counters().moving_shards.set(moving);
   return moving > 0;
 }
@@ -70,11 +75,18 @@ void ReplicaMover::move(Replica& replica, Inbound& inbound) {
   const Placement& target = topology_.target(replica.shard);
   const auto may_add = [&](std::uint32_t member) {
     const auto* live = connectivity_.live(topology_.peer_of(member).value_or(kNobody));
-    return live && live->report.snapshots < kInboundMax && inbound[member] < kInboundMax;
+    return live && live->report.snapshots < width_ && inbound[member] < width_;
   };
   const Timings& timings = context_.options.timings;
+  const auto quick_copies = [&] {
+    return std::ranges::count_if(state.memory.learners, [&](const auto& one) {
+      return !one.second.caught_up && context_.now() - one.second.round_began <= kQuickCopy;
+    });
+  };
+  const auto copies_before = quick_copies();
   state.move = reconcile(view, target, {.round = timings.election_min, .patience = timings.move_patience}, may_add,
                          state.memory, context_.now());
+  if (quick_copies() < copies_before) width_ = std::min(2 * width_, kInboundMax);
   if (state.move.kind == MoveAction::Kind::kChange) {
     for (const raft::ReplicaId id : state.move.target.learners)
       if (!raft::contains(raft::members(view.conf), id)) ++inbound[raft::member_of(id)];

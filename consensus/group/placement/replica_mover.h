@@ -48,6 +48,8 @@ class ReplicaMover {
   };
   using Inbound = std::map<std::uint32_t, unsigned>;  // replicas being copied, by member
 
+  static constexpr unsigned kInboundMin = 2;
+
   Inputs inputs_of(const Replica& replica) const;
   ShardView view_of(const Replica& replica) const;
   void move(Replica& replica, Inbound& inbound);
@@ -60,6 +62,8 @@ class ReplicaMover {
   ShardClient& client_;
   std::vector<Shard> shards_;
   std::vector<std::uint64_t> records_epochs_;  // by shard, from report_satisfied()
+  /// How many replicas one node may be receiving. Shards have similar sizes, so it grows while copies end quickly.
+  unsigned width_ = kInboundMin;
 };
 
 }  // namespace kraken::group
