@@ -67,8 +67,8 @@ net::Task<std::vector<Fetch>> fetches_of(Context& context, Repository repository
   co_return fetches;
 }
 
-net::Task<> ask_agents(Context& context, std::vector<admin::FleetAgent> agents, std::string prefix,
-                       api::PulledBlobs blobs, admin::Pulls& out) {
+net::Task<> ask_agents(Context& context, const http::RequestHead& head, std::vector<admin::FleetAgent> agents,
+                       std::string prefix, api::PulledBlobs blobs, admin::Pulls& out) {
   std::erase_if(agents, [&](const admin::FleetAgent& agent) { return !agent.name.starts_with(prefix); });
   out.agents = agents.size();
   out.asked = std::min(agents.size(), kAgentsAskedMax);
@@ -79,7 +79,11 @@ net::Task<> ask_agents(Context& context, std::vector<admin::FleetAgent> agents, 
     if (!pulls[i]) {
       out.unanswered.push_back(agents[i].name + ": " + pulls[i].error().detail);
     } else if (pulls[i]->blobs > 0) {
-      out.pulls.emplace_back(*pulls[i]).agent = agents[i].name;
+      admin::AgentPull& pull = out.pulls.emplace_back(*pulls[i]);
+      pull.agent = agents[i].name;
+      // An agent that reports no version ignores the repository, so its error may name another team's.
+      if (agents[i].version.empty() && !pull.error.empty() && !may(head, http::Verb::kAdmin, "**"))
+        pull.error = "a layer failed; this outdated agent tells only the cluster's administrator why";
     }
   }
   co_return Result<>();
@@ -91,7 +95,7 @@ net::Task<admin::Pulls> pulls_of_blobs(Context& context, const http::RequestHead
     co_return fail(Code::kInvalidArgument, "specify image, or blobs as comma-separated hexadecimal digest prefixes");
   KR_CO_TRY(admin::Fleet fleet, co_await context.agents.list());
   admin::Pulls out{.unanswered = fleet.unanswered};
-  KR_CO_CHECK(co_await ask_agents(context, std::move(fleet.agents), request.agent, {request.blobs}, out));
+  KR_CO_CHECK(co_await ask_agents(context, head, std::move(fleet.agents), request.agent, {request.blobs}, out));
   co_return out;
 }
 
@@ -120,7 +124,8 @@ net::Task<admin::Pulls> explain_pulls(Context& context, const http::RequestHead&
   KR_CO_TRY(const std::string prefixes, co_await prefixes_of(context.metadata, image.repository, parts.blobs));
   // Most agents answer at once, so their times compare with those that the nodes give just before.
   KR_CO_TRY(const auto fetches, co_await fetches_of(context, image.repository, parts.blobs, out));
-  KR_CO_CHECK(co_await ask_agents(context, std::move(agents), request.agent, {prefixes, image.repository.str()}, out));
+  KR_CO_CHECK(
+      co_await ask_agents(context, head, std::move(agents), request.agent, {prefixes, image.repository.str()}, out));
   for (admin::AgentPull& pull : out.pulls) pull.upstream_seconds = seconds_fetching(pull, fetches);
   co_return out;
 }
