@@ -177,7 +177,7 @@ void append_last_hour(std::string& out, const admin::ClusterStatus& status) {
               share(savings.cache_bytes), share(savings.peer_bytes), share(savings.node_bytes),
               share(savings.upstream_bytes));
   if (savings.spared_bytes)
-    append_to(out, "\n  upstreams sent {} and were spared {}", bytes_text(hour.upstream_bytes),
+    append_to(out, "\n  upstreams sent {} and were spared up to {}", bytes_text(hour.upstream_bytes),
               bytes_text(savings.spared_bytes));
   append_to(out, "\n  {}\n", requests);
   if (!savings.partial.empty()) append_to(out, "  these figures are {}\n", savings.partial);

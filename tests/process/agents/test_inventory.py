@@ -82,7 +82,7 @@ def test_what_a_mirror_saved_outlasts_restarts(cluster: Production) -> None:
     assert [round(before[name] / size, 1) for name in figures] == [5, 4, 0, 0, 1, 4]
     text = cluster.run("status").stdout
     assert "hosts received 10.0 MB: 80% from their caches, 0% from peers, 0% from nodes, 20% from upstreams" in text
-    assert "upstreams sent 2.0 MB and were spared 8.0 MB" in text
+    assert "upstreams sent 2.0 MB and were spared up to 8.0 MB" in text
 
     for node in cluster.nodes:
         assert node.stop() == 0

@@ -59,7 +59,7 @@ function lastHour({last_hour: hour, savings}) {
   return html("section", {class: "stack", "aria-label": "Last hour"},
     html("p", {}, strong(`In the last hour, hosts received ${bytes(savings.received_bytes)}. `),
       savings.spared_bytes !== null &&
-        `Upstreams sent ${bytes(hour.upstream_bytes)} and were spared ${bytes(savings.spared_bytes)}. `,
+        `Upstreams sent ${bytes(hour.upstream_bytes)} and were spared up to ${bytes(savings.spared_bytes)}. `,
       muted(`Agents served ${plural(hour.served, "request")}, failed ${count(hour.failed)} and passed on ${count(hour.passed_on)}. `,
         savings.partial && `These figures are ${savings.partial}.`)),
     html("div", {class: "tiles"},
