@@ -40,14 +40,15 @@ function pullCard(name, reference, image, session) {
     isPlain: location.protocol === "http:",
   };
   const hasNode = !isImage(image) || podName(name) === name; // else only a runtime's mirror knows the name
+  const need = node.isPlain
+    ? isImage(image) && "Docker must list it under insecure-registries"
+    : `the client must trust its CA${session.subject ? " and log in" : ""}`;
   return card("Pull", facts({
     Agent: from(AGENT, reference),
     Node: hasNode && from(node, reference),
     Pinned: !isDigest(reference) && from(AGENT, image.digest),
     "Hugging Face": hubCommand(name, image) && command(hubCommand(name, image)),
-  }), hasNode && footnote(node.isPlain
-    ? "To pull from a node, Docker must list it under insecure-registries."
-    : `To pull from a node, the client must trust its CA${session.subject ? " and log in" : ""}.`));
+  }), hasNode && need && footnote(`To pull from a node, ${need}.`));
 }
 
 const platformCard = (name, {children}, loaded) => card("Platforms", table(children, {

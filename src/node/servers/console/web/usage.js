@@ -3,9 +3,9 @@
 import {get, poll} from "./api.js";
 import {html, render} from "./dom.js";
 import {bytes, count, podName} from "./format.js";
-import {badge, bar, card, empty, footnote, heading, link, muted, nowrap, prose, strong, table, warning} from "./widgets.js";
+import {badge, bar, card, empty, footnote, heading, link, muted, nowrap, prose, table, warning} from "./widgets.js";
 
-const withBytes = (number, size) => (number || size ? nowrap([count(number), muted(` (${bytes(size)})`)]) : null);
+const withBytes = (number, size) => (number || size ? [nowrap(count(number)), html("div", {}, nowrap(muted(bytes(size))))] : null);
 
 function quota({quota_used_bytes: used, quota_bytes: limit, refusal}) {
   if (limit === undefined) return null;
@@ -37,8 +37,8 @@ export async function showUsage({root, query, session, signal}) {
     const {teams, repositories, subjects, incomplete} = await get("/usage", {repositories: query.team}, signal);
     render(view,
       teams.map(team => team.refusal && warning(prose(`Pushes are refused: ${team.refusal}`))),
-      card("Teams", table(teams, {Team: row => link("usage", {team: row.name}, strong(podName(row.name))), Quota: quota, ...STORAGE}, "Nothing is stored yet.")),
-      query.team && card("Repositories", table(repositories, {Repository: row => link("tags", {name: row.name}, strong(podName(row.name))), ...STORAGE})),
+      card("Teams", table(teams, {Team: row => link("usage", {team: row.name}, podName(row.name)), Quota: quota, ...STORAGE}, "Nothing is stored yet.")),
+      query.team && card("Repositories", table(repositories, {Repository: row => link("tags", {name: row.name}, podName(row.name)), ...STORAGE})),
       card("Subjects", table(subjects, {Subject: row => row.name, ...TRAFFIC}, nobody)),
       incomplete.map(text => footnote(prose(`Incomplete: ${text}`))));
   });
