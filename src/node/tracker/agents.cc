@@ -157,6 +157,8 @@ std::vector<FleetAgent> Agents::move_silent(MonotonicTime now) {
 
 // At the limit, many go at once, so that the search is rare: stopped agents before missing ones, the oldest first.
 void Agents::add_absent(const Key& key, Told told, std::string_view state) {
+  if (!told.tells_pulled && told.health && told.health->last_hour.value_or(PullTotals()) != PullTotals())
+    counted_since_ = clock_.monotonic();  // It takes its figures along.
   told.agent.state = state;
   absent_.insert_or_assign(key, Told{.agent = std::move(told.agent), .at = told.at});
   if (absent_.size() <= kMost) return;
@@ -228,7 +230,10 @@ Agents::Hour Agents::last_hour(const std::function<PullTotals()>& counters) {
   Hour hour{hour_.sample(counters(), now), now - counted_since_};
   for (const auto& [key, told] : present_) {
     if (told.tells_pulled || !told.health || !told.health->last_hour) continue;
-    hour.totals = hour.totals + plausible(*told.health->last_hour);
+    PullTotals own = plausible(*told.health->last_hour);
+    own.served_bytes = own.peer_bytes + own.node_bytes;
+    hour.totals = hour.totals + own;
+    ++hour.uncounted_caches;
     hour.counted = std::min<Duration>(hour.counted, now - told.at + std::chrono::seconds(told.health->uptime_s));
   }
   return hour;
