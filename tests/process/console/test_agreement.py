@@ -234,8 +234,10 @@ def subject(entry: Any) -> str:
 def access_agrees(site: Site, browser: Any, user: str | None) -> None:
     browser.open("access")
     rules, tokens = site.report("grant", user=user), site.report("token", "ls", user=user)["tokens"]
-    agree(browser, card("Permissions"), ["Subject", "May", "Repositories"], lambda: [[r["to"], ", ".join(r["may"]), shown(r["repositories"])] for r in rules])
-    agree(browser, card("Robot tokens"), ["Name"], lambda: [[subject(one)] for one in tokens])
+    permissions = [[one["to"], ", ".join(one["may"]), shown(one["repositories"]), one["source"]] for one in rules]
+    agree(browser, card("Permissions"), ["Subject", "May", "Repositories", "Source"], lambda: permissions)
+    agree(browser, card("Robot tokens"), ["Name", "Source"], lambda: [[subject(one), one["source"]] for one in tokens])
+    browser.expect("builder-a", "Disabled", within="td")
     members = {who for group in site.report("group", "list", user=user)["groups"].values() for who in group}
     agree(browser, card("Groups"), ["Member"], lambda: [[who] for who in sorted(members)])
 
@@ -243,6 +245,7 @@ def access_agrees(site: Site, browser: Any, user: str | None) -> None:
 def test_access(site: Site, browser: Any, screenshots: Path | None) -> None:
     access_agrees(site, browser, None)
     agree(browser, card("Users"), ["User"], lambda: [[subject(one)] for one in site.report("user", "list")])
+    browser.expect("erin", "Disabled", within="td")
     agree(browser, card("Disabled subjects"), ["Subject"], lambda: [[name] for name in site.report("user", "disable")["names"]])
     agree(browser, card("Blocked digests"), ["Digest", "Reason"], lambda: [[one["digest"][:19], one["reason"]] for one in site.report("block")["blocks"]])
     browser.audit("disabled")

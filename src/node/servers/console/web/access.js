@@ -8,9 +8,8 @@ import {badge, card, digest, empty, footnote, heading, prose, strong, table, tim
 const list = values => values.join(", ") || null;
 const subject = ({name, disabled}) => [strong(name), disabled && [" ", badge("Disabled", "bad")]];
 
-/** Adds the column only if the node names the entries' sources. */
-const entries = (items, columns) =>
-  table(items, items.some(item => item.source) ? {...columns, Source: item => item.source} : columns);
+/** A member has a source for each of its groups. */
+const entries = (items, columns) => table(items, {...columns, Source: item => item.source ?? list(item.sources ?? [])});
 
 // Each of these returns why the viewer gets no such list, or nothing.
 const needsLogins = session => !session.subject && "Authentication is off, so anyone may do anything.";
