@@ -8,8 +8,7 @@ import {badge, card, digest, empty, footnote, heading, prose, strong, table, tim
 const list = values => values.join(", ") || null;
 const subject = ({name, disabled}) => [strong(name), disabled && [" ", badge("Disabled", "bad")]];
 
-/** A member has a source for each of its groups. */
-const entries = (items, columns) => table(items, {...columns, Source: item => item.source ?? list(item.sources ?? [])});
+const entries = (items, columns) => table(items, {...columns, Source: item => item.source});
 
 // Each of these returns why the viewer gets no such list, or nothing.
 const needsLogins = session => !session.subject && "Authentication is off, so anyone may do anything.";
