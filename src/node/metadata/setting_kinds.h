@@ -184,10 +184,11 @@ inline constexpr SettingKind<tasks::StoredRetention> kRetentionRules{
 
 // Only documents write the following kinds (src/node/policy).
 inline constexpr state::RequiredText kWithEntry = "When its document no longer has it";
-inline constexpr SettingKind<> kDocuments{.prefix = "policy/document/",
-                                          .about = "`NAME`: who last applied it. Each change of its entries rewrites it",
-                                          .backup = kSaved,
-                                          .ends = "With the document's last entry"};
+inline constexpr SettingKind<> kDocuments{
+    .prefix = "policy/document/",
+    .about = "`NAME`: who last applied it. Each change of its entries rewrites it",
+    .backup = kSaved,
+    .ends = "With the document's last entry"};
 inline constexpr SettingKind<> kProtections{.prefix = "policy/protect/",
                                             .about = "`PATTERN TAGS`: what is refused, separated by commas",
                                             .backup = kSaved,
@@ -277,12 +278,13 @@ inline constexpr SettingKind<> kJobSchedules{
 
 /// A setting of a kind that is missing here cannot be written.
 constexpr void for_each_setting_kind(auto each) {
-  [&](const auto&... kind) { (each(kind), ...); }(
-      kUsers, kGroupMembers, kRules, kOnlyRules, kRevokedKeys, kRevokedNames, kRevocationEnds, kClosed, kAgentNames,
-      kJoinTokens, kRobots, kDisabledSubjects, kQuotas, kBlocks, kLoginsEnded, kHadTeams, kCachedFrom, kRetentionRules,
-      kPins, kDefaultCacheExpiry, kDeletionPaused, kPullsNotedSince, kBackupState, kSurveyedBackends, kPreheatJobs,
-      kPreheatAgents, kJobRuns, kJobCancels, kJobSchedules, kDocuments, kProtections, kWebhookHosts, kWebhooks,
-      kMirrors, kRemotes, kSecrets, kReviews);
+  [&](const auto&... kind) {
+    (each(kind), ...);
+  }(kUsers, kGroupMembers, kRules, kOnlyRules, kRevokedKeys, kRevokedNames, kRevocationEnds, kClosed, kAgentNames,
+    kJoinTokens, kRobots, kDisabledSubjects, kQuotas, kBlocks, kLoginsEnded, kHadTeams, kCachedFrom, kRetentionRules,
+    kPins, kDefaultCacheExpiry, kDeletionPaused, kPullsNotedSince, kBackupState, kSurveyedBackends, kPreheatJobs,
+    kPreheatAgents, kJobRuns, kJobCancels, kJobSchedules, kDocuments, kProtections, kWebhookHosts, kWebhooks, kMirrors,
+    kRemotes, kSecrets, kReviews);
 }
 
 /// Whether a declared kind has this name.
