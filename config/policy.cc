@@ -31,6 +31,7 @@ Fields user_fields(User& user) {
   // `kraken user hash` prints a line of an htpasswd file.
   const auto drop_name = [&user](const Tree&) -> Result<> {
     if (user.password_hash.starts_with(user.name + ":")) user.password_hash.erase(0, user.name.size() + 1);
+    if (user.password_hash.contains(":$2")) return fail(Code::kInvalidArgument, "it is the line of another user");
     return {};
   };
   return {{"password_hash",
@@ -141,6 +142,17 @@ void use_days(Tree* tree) {
   }
 }
 
+/// Without its colon and space, a key includes its value, which may be a secret.
+void find_joined_keys(const Tree& tree, std::vector<std::string>& errors) {
+  for (const Tree& item : tree.list) find_joined_keys(item, errors);
+  for (const auto& [key, value] : tree.map) {
+    const std::size_t end = key.find_first_of(" :=");
+    if (end != std::string::npos && value.kind == Tree::Kind::kNull)
+      errors.push_back(fmt::format("{}: put a colon and a space after `{}`", tree.where(), key.substr(0, end)));
+    find_joined_keys(value, errors);
+  }
+}
+
 Result<> read_keys(const Fields& declared, const Tree& tree, std::vector<std::string> errors) {
   const ErrorScope scope{.errors = &errors, .subject = "the document"};
   // The readers' errors may quote a value, which the earlier errors say may be a secret.
@@ -222,7 +234,9 @@ Result<std::vector<Tree>> parse_documents(const std::string& text, const std::st
 
 Result<Document> read_document(const Tree& tree) {
   std::vector<std::string> errors;
-  for (const auto& [key, value] : tree.map) std::ranges::move(scalar_errors(key, value), std::back_inserter(errors));
+  find_joined_keys(tree, errors);
+  if (errors.empty())
+    for (const auto& [key, value] : tree.map) std::ranges::move(scalar_errors(key, value), std::back_inserter(errors));
   Document document;
   KR_CHECK(read_keys(fields(document), tree, std::move(errors)));
   if (document.name.empty())

@@ -54,7 +54,9 @@ Outcome check_backends(const BackendArguments& arguments) {
   {
     http::Client client(files, http::outbound());
     const backend::Backends backends = backend::Backends::make(loaded->config, client, files);
-    if (backends.empty()) return failure(Error{Code::kNotFound, arguments.file + " configures no backend"});
+    if (backends.empty())
+      return failure(Error{Code::kNotFound,
+                           arguments.file + " configures no backend; `kraken status` checks the mirrors of documents"});
     const auto report = [&](std::string name, net::Task<std::string> trial) {
       auto trying = net::with_deadline(kEachMax, std::move(trial), "the backend");
       const auto tried = net::block_on(loops.at(0).executor(), std::move(trying));

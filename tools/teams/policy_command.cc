@@ -1,5 +1,6 @@
 // kraken apply, kraken export: the policy as documents.
 
+#include <algorithm>
 #include <iostream>
 #include <iterator>
 
@@ -49,9 +50,27 @@ void drop_empty_keys(config::Tree& tree) {
   std::ranges::for_each(tree.list, drop_empty_keys);
 }
 
+/// The values that the documents have taken from the environment and from files, by what stands within `${}`.
+using Variables = std::map<std::string, std::string>;
+
+/// Any value may be a secret in the wrong place. An error may quote just its start.
+Error without_values(Error error, const Variables& variables) {
+  constexpr std::size_t kValueMin = 4, kStartBytes = 8;
+  std::string& text = error.detail;
+  for (const auto& [name, value] : variables) {
+    if (value.size() < kValueMin) continue;
+    const std::string start = value.substr(0, kStartBytes), reference = "${" + name + "}";
+    for (std::size_t at = text.find(start); at != std::string::npos; at = text.find(start, at + reference.size())) {
+      const auto quoted = std::ranges::mismatch(value, std::string_view(text).substr(at)).in1 - value.begin();
+      text.replace(at, static_cast<std::size_t>(quoted), reference);
+    }
+  }
+  return error;
+}
+
 /// Checks the documents, so that errors name the user's lines, and returns them with their variables and files filled
 /// in.
-Result<policy::Names> read_documents(const std::string& file) {
+Result<policy::Names> read_documents(const std::string& file, Variables& variables) {
   KR_TRY(const std::string text, read_input(file));
   const std::string name = file == "-" ? "standard input" : file;
   std::optional<Error> unread;
@@ -59,11 +78,11 @@ Result<policy::Names> read_documents(const std::string& file) {
     constexpr std::string_view kFile = "file:";
     if (!variable.starts_with(kFile)) {
       const char* const value = std::getenv(variable.c_str());  // NOLINT(concurrency-mt-unsafe): nothing sets any
-      return value == nullptr ? std::nullopt : std::optional<std::string>(value);
+      return value == nullptr ? std::nullopt : std::optional(variables[variable] = value);
     }
     const auto secret = read_secret(std::filesystem::path(file).parent_path() / variable.substr(kFile.size()));
     if (!secret && !unread) unread = secret.error().within(name);
-    return secret ? std::optional(*secret) : std::nullopt;
+    return secret ? std::optional(variables[variable] = *secret) : std::nullopt;
   };
   auto trees = config::parse_documents(text, name, look_up);
   if (unread) return std::unexpected(*unread);
@@ -111,24 +130,28 @@ std::string summary_of(const policy::ApplyResult& result, bool is_dry_run) {
 
 Outcome apply_documents(ApplyArguments arguments, const AdminSession& cluster) {
   policy::ApplyRequest& request = arguments.request;
+  Variables variables;
   for (const std::string& file : arguments.files) {
-    auto documents = read_documents(file);
-    if (!documents) return bad_configuration(documents.error());
+    auto documents = read_documents(file, variables);
+    if (!documents) return bad_configuration(without_values(documents.error(), variables));
     std::ranges::move(*documents, std::back_inserter(request.documents));
   }
   // Without a CA the first request is plain HTTP, which a node with TLS must refuse before it gets a secret.
   KR_CHECK(cluster.connect(api::kTeams.apply_policy.ports));
   KR_CHECK(cluster.call(api::kCatalog.stored_name({"kraken"})));
   const auto result = cluster.call(api::kTeams.apply_policy({}, request));
-  if (!result && result.error().code == Code::kInvalidArgument) return bad_configuration(result.error());
-  KR_CHECK(result);
+  if (!result) {
+    const Error error = without_values(result.error(), variables);
+    if (error.code == Code::kInvalidArgument) return bad_configuration(error);
+    return std::unexpected(error);
+  }
 
   const bool names_documents = request.documents.size() + request.remove.size() > 1;
   Outcome outcome(cluster.document("apply", *result,
                                    difference_of(*result, names_documents) + summary_of(*result, request.dry_run)));
   for (const std::string& warning : result->warnings) outcome.notes.push_back("kraken: warning: " + printable(warning));
   for (const std::string& name : result->unknown)
-    outcome.notes.push_back("kraken: there is no document " + name + "; `kraken export --list` shows each entry's");
+    outcome.notes.push_back("kraken: there is no document " + name + "; see `kraken export --list`");
   if (!result->unknown.empty()) outcome.code = kExitNotFound;
   if (request.dry_run && !result->changes.empty()) outcome.code = kExitDrift;
   return std::move(outcome).except_on(result->behind, kNotAppliedOn);

@@ -25,6 +25,7 @@ class Checker {
     KR_CHECK(check_tokens());
     KR_CHECK(check_webhooks());
     KR_CHECK(check_mirrors());
+    warn_of_remaining_entries();
     warn_of_unknown_subjects();
     warn_of_remaining_rights();
     warn_of_stopped_webhooks();
@@ -137,6 +138,39 @@ class Checker {
     for (const std::string& subject : subjects)
       if (std::string warning = warning_about(subject, after_, author_); !warning.empty())
         warnings_.push_back(std::move(warning));
+  }
+
+  /// The prefixes that the entries of removed documents were about.
+  std::set<std::string> abandoned_prefixes() const {
+    std::set<std::string_view> documents{""};
+    for (std::size_t kind = 0; kind < kKindCount; ++kind)
+      for (const EntryPtr& entry : after_.table(kind).stored) documents.insert(entry->source.document);
+    std::set<std::string> prefixes;
+    for (std::size_t kind = 0; kind < kKindCount; ++kind)
+      for (const EntryPtr& entry : before_.table(kind).changed_from(after_.table(kind))) {
+        if (documents.contains(entry->source.document) || !entry->is_readable() || after_.table(kind).find(entry->row))
+          continue;
+        for (const std::string& pattern : kinds()[kind]->scope(entry->value)) prefixes.emplace(literal_start(pattern));
+      }
+    prefixes.erase("");
+    return prefixes;
+  }
+
+  /// A team that is offboarded may have made tokens, rules and webhooks of its own.
+  void warn_of_remaining_entries() {
+    const std::set<std::string> prefixes = abandoned_prefixes();
+    if (prefixes.empty()) return;
+    const auto is_abandoned = [&](const std::string& pattern) {
+      return std::ranges::any_of(prefixes, [&](const std::string& prefix) { return pattern.starts_with(prefix); });
+    };
+    for (const auto& entries : {after_.all<Robot>(), after_.all<config::AccessRule>(), after_.all<NotifiedEndpoint>()})
+      for (const EntryPtr& entry : entries) {
+        const Kind& kind = kind_of(entry->value);
+        if (std::ranges::any_of(kind.scope(entry->value), is_abandoned) && kind.is_visible(*entry, author_))
+          warnings_.push_back(
+              fmt::format("{} still has access to the removed document's repositories; its source is {}",
+                          kind.title(entry->value), entry->source.str()));
+      }
   }
 
   /// A later user or token of that name would get them.

@@ -69,8 +69,8 @@ class Planner {
         if (earlier == desired.end()) {
           desired.emplace(row, Desired{document.name, std::move(value)});
         } else if (earlier->second.document != document.name) {
-          return fail(Code::kConflict, "documents {} and {} both have {}; keep it in one", earlier->second.document,
-                      document.name, kind.title(value));
+          return fail(Code::kInvalidArgument, "documents {} and {} both have {}; keep it in one",
+                      earlier->second.document, document.name, kind.title(value));
         } else if (!kind.merge(earlier->second.value, value)) {
           return fail(Code::kInvalidArgument, "document {} has {} twice; keep one", document.name, kind.title(value));
         }
@@ -157,8 +157,8 @@ class Planner {
     if (!kind.is_visible(stored, author_))
       return fail(
           Code::kDenied,
-          "document {} has entries outside your repositories, which only the cluster's administrator can change "
-          "or remove",
+          "document {} has users, or entries outside your repositories, which only the cluster's administrator can "
+          "change or remove",
           stored.source.document);
     return stored.is_readable() ? kind.check_author(stored.value, author_) : Result<>();
   }

@@ -40,8 +40,8 @@ net::Task<> Wakeups::wake_agents() {
   if (ready.empty()) co_return Result<>();
   auto agents = deps_.agents.list();
   std::erase_if(agents, [&](const tracker::Agents::Running& one) {
-    return std::ranges::none_of(ready,
-                                [&](const Job* job) { return job->target_for(one.agent.name, one.agent.address); });
+    return std::ranges::none_of(
+        ready, [&](const Job* job) { return job->target_for(one.agent.name, one.agent.address).has_value(); });
   });
   co_return co_await net::for_each_index(agents.size(), kWakeupsAtOnce, [&](std::size_t i) {
     return try_briefly(

@@ -304,3 +304,20 @@ def test_the_guide_onboards_changes_and_moves_a_team(site, kraken, tmp_path):
     typist.type("set -e; " + code_blocks(page, "Move existing settings into documents")[0])
     assert "command" not in {one["source"] for one in site.report("export", "--list")["entries"]}
     assert subprocess.run([kraken, "apply", str(file)], env={}, capture_output=True, check=False).returncode == 3
+
+
+@pytest.mark.parametrize(
+    ("line", "expected"),
+    [
+        ('tokens: {ci: {may: [push], on: [red/**], ttl: "${WORD}"}}', 'invalid ttl: "${WORD}"'),
+        ("tokens: {ci: {may: [push], on: [red/**], secret THE_SECRET}}", "put a colon and a space after `secret`"),
+        ("tokens: {ci: {may: [push], on: [red/**], secret:THE_SECRET}}", "put a colon and a space after `secret`"),
+        ('webhooks: [{name: ci, url: "http://a/", headers: {"Authorization Bearer ${WORD}"}}]', "after `Authorization`"),
+        ('quotas: {red/**: "${file:word}"}', "${file:word}"),
+    ],
+)
+def test_an_error_quotes_no_secret(kraken, tmp_path, line, expected):
+    (tmp_path / "word").write_text(SECRET * 20)
+    (file := tmp_path / "red.yaml").write_text(f"name: red\n{line.replace('THE_SECRET', SECRET)}\n")
+    done = subprocess.run([kraken, "apply", str(file)], env={"WORD": SECRET * 20}, capture_output=True, text=True, check=False)
+    assert done.returncode == 3 and expected in done.stderr and SECRET not in done.stderr, done

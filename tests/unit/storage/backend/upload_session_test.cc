@@ -97,5 +97,14 @@ TEST_F(UploadSessionTest, OnlyAMountCanEndWithoutASession) {
   EXPECT_EQ(session.location(), "https://registry.example:443/up/one");
 }
 
+TEST_F(UploadSessionTest, AWholeBlobThatTheRegistryIgnoresLeavesAnEmptySession) {
+  UploadSession session = new_session();
+  EXPECT_TRUE(run(session.start_with(digest_, {nullptr, 10}), 201).value());
+  EXPECT_EQ(last_request_, "POST /up/here?digest=sha256%3A" + digest_.hex() + " ");
+  EXPECT_FALSE(run(session.start_with(digest_, {nullptr, 10}), 202, {{"Location", "/up/one"}}).value());
+  EXPECT_EQ(session.location(), "https://registry.example:443/up/one");
+  EXPECT_EQ(session.offset(), 0U);
+}
+
 }  // namespace
 }  // namespace kraken::backend

@@ -231,5 +231,17 @@ TEST_F(Plans, RandomRequestsLeaveWhatAModelExpects) {
   EXPECT_GT(refused, 50);
 }
 
+TEST(PolicyRemoval, NamesWhatStillHasAccessBelowItsPrefix) {
+  test::Cluster cluster;
+  cluster.apply_text("{name: red, quotas: {red/**: 1GB}, protect: [{repositories: [red/**], tags: [v1]}]}");
+  cluster.apply_text("{name: red/ci, tokens: {ci: {may: [push], on: [red/app]}}}");
+  cluster.apply_text(
+      "{name: reddish, tokens: {other: {may: [push], on: [reddish/**]}, all: {may: [pull], on: ['**']}}}");
+  EXPECT_EQ(cluster.plan({.remove = {"red"}}).value().result.warnings,
+            Names{"token ci still has access to the removed document's repositories; its source is document red/ci"});
+  EXPECT_TRUE(cluster.plan({.remove = {"red", "red/ci"}}).value().result.warnings.empty());
+  EXPECT_TRUE(cluster.plan({{"{name: red, quotas: {red/**: 1GB}}"}}).value().result.warnings.empty());
+}
+
 }  // namespace
 }  // namespace kraken::policy

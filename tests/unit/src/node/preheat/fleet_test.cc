@@ -192,6 +192,21 @@ TEST_F(PreheatFleet, AnAgentGetsOnlyItsJobsAndFailsThoseThatItMayNotPull) {
   EXPECT_TRUE(fleet_.local_progress("elsewhere").by_target.empty());
 }
 
+TEST_F(PreheatFleet, TheCoordinatorIsToldOnceWhenTheLastAgentOfThisNodeHasFinished) {
+  Job job = job_for("app");
+  job.id = "id";
+  job.agents = std::make_shared<Targets>(Targets{"web-1", "web-2", "elsewhere"});
+  const auto is_told_after = [&](const std::string& agent, bool finished) {
+    const Report report{.name = agent, .address = "127.0.0.2", .jobs = {{"id", {.finished = finished}}}};
+    fleet_.exchange({job}, report, [](const std::string&) { return true; });
+    return fleet_.take_finished().contains("id");
+  };
+  EXPECT_FALSE(is_told_after("web-1", false));
+  EXPECT_FALSE(is_told_after("web-2", true));
+  EXPECT_TRUE(is_told_after("web-1", true));
+  EXPECT_FALSE(is_told_after("web-1", true));
+}
+
 TEST(PreheatJob, UsersTakeTurns) {
   std::vector<Job> all;
   for (const char* user : {"alice", "alice", "bob", "carol"}) all.emplace_back().by = user;
