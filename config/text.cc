@@ -99,7 +99,8 @@ int tabbed_line(std::string_view text) {
   });
 }
 
-Quote quote_at(std::string_view text, std::size_t position) {
+Quote quote_at(std::string_view text, std::size_t position, int line) {
+  const std::size_t first = position;
   while (position < text.size() && (text[position] == '!' || text[position] == '&')) {
     position = text.find_first_of(" \n", position);
     position = text.find_first_not_of(" \n", position);
@@ -107,10 +108,13 @@ Quote quote_at(std::string_view text, std::size_t position) {
   if (position >= text.size() || (text[position] != '"' && text[position] != '\'')) return {};
   const char quote = text[position];
   const auto line_of = [&](std::size_t at) {
-    return 1 + static_cast<int>(std::ranges::count(text.substr(0, at), '\n'));
+    return line + static_cast<int>(std::ranges::count(text.substr(first, at - first), '\n'));
   };
-  const std::size_t line_start = text.rfind('\n', position) + 1;
-  const std::string_view start = text.substr(line_start, position - line_start);
+  const auto takes_keys = [&](std::string_view quoted) {
+    if (!quoted.contains('\n')) return false;  // Looking back would cost a file of one line its length each time.
+    const std::size_t line_start = text.rfind('\n', position) + 1;
+    return !is_one_value(text.substr(line_start, position - line_start), quoted);
+  };
   for (std::size_t at = position + 1; at < text.size(); ++at) {
     if (quote == '"' && text[at] == '\\') {
       ++at;
@@ -118,7 +122,7 @@ Quote quote_at(std::string_view text, std::size_t position) {
       if (quote == '"' || at + 1 >= text.size() || text[at + 1] != quote)
         return {.opens = line_of(position),
                 .closes = line_of(at),
-                .takes_keys = !is_one_value(start, text.substr(position, at + 1 - position))};
+                .takes_keys = takes_keys(text.substr(position, at + 1 - position))};
       ++at;  // '' in '...' is one '
     }
   }

@@ -23,6 +23,7 @@ struct Quote {
   bool takes_keys = false;
 };
 /// Of the value that begins at `position`, behind its anchor and tag.
-Quote quote_at(std::string_view text, std::size_t position);
+/// `line` is that of `position`.
+Quote quote_at(std::string_view text, std::size_t position, int line);
 
 }  // namespace kraken::config

@@ -146,7 +146,7 @@ class Builder {
       return fail(Code::kInvalidArgument, "{}: the value starts with !, which YAML reads as a tag; put the value in quotes", at.where());
     if (node.IsNull() && text_.substr(position).starts_with('&'))
       return fail(Code::kInvalidArgument, "{}: the value starts with &, which YAML reads as an anchor; put the value in quotes", at.where());
-    const Quote quote = node.IsScalar() ? quote_at(text_, position) : Quote();
+    const Quote quote = node.IsScalar() ? quote_at(text_, position, node.Mark().line + 1) : Quote();
     if (quote.opens != 0 && quote.closes == 0)
       return fail(Code::kInvalidArgument, "{0}:{1}: the quote that opens on line {1} is never closed; add the closing quote", file_, quote.opens);
     if (quote.takes_keys)

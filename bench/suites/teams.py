@@ -111,5 +111,7 @@ def pull_secrets(context: Context) -> Iterator[Figure]:
             return [race(cluster, links, scenario, scenario.mbit, tag, lambda: upstream.login(team), f"{store.address}:{REGISTRY_PORT}") for tag in tags]
 
     ours, theirs = measure(True), measure(False)
-    yield Figure("teams/pull_secrets", "s", [run["seconds"] for run in ours], [run["seconds"] for run in theirs], peer="a shared account", target=1.1, at_most=True)
+    yield Figure(
+        "teams/pull_secrets", "s", [run["seconds"] for run in ours], [run["seconds"] for run in theirs], peer="a shared account", target=1.1, at_most=True
+    )
     yield Figure("teams/pull_secrets_from_store", "copies", [run["from_store"] for run in ours], target=1.05, at_most=True)

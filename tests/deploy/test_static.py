@@ -150,7 +150,9 @@ def test_security_contexts_suit_openshift_and_can_be_replaced():
     assert "fsGroup:" in helm("template", "").stdout
     openshift = helm("template", "", "--api-versions", "security.openshift.io/v1").stdout
     assert "fsGroup:" not in openshift and "spc_t" in openshift
-    made = resources(",".join(f"{role}.{key}.runAsUser={uid}" for role, uid in {"node": 1, "agent": 2}.items() for key in ("podSecurityContext", "securityContext")))
+    made = resources(
+        ",".join(f"{role}.{key}.runAsUser={uid}" for role, uid in {"node": 1, "agent": 2}.items() for key in ("podSecurityContext", "securityContext"))
+    )
     for (kind, name), item in made.items():
         if kind in ("StatefulSet", "DaemonSet", "Job", "Pod"):
             pod = item["spec"].get("template", item)["spec"]

@@ -123,8 +123,11 @@ def test_redis_brings_back_what_was_pushed(kraken):
     with tempfile.TemporaryDirectory() as folder:
         socket_of = f"{folder}/socket"
         # Of Debian's redis-tools, which start no service: the server goes by the name that it is called by.
-        with subprocess.Popen(["redis-server", "--bind", "127.0.0.1", "--port", "0", "--unixsocket", socket_of, "--save", "", "--dir", folder],
-                              executable=require_program("redis-check-rdb"), stdout=subprocess.DEVNULL) as server:
+        with subprocess.Popen(
+            ["redis-server", "--bind", "127.0.0.1", "--port", "0", "--unixsocket", socket_of, "--save", "", "--dir", folder],
+            executable=require_program("redis-check-rdb"),
+            stdout=subprocess.DEVNULL,
+        ) as server:
             try:
                 wait_for(lambda: os.path.exists(socket_of), 20, "Redis answers")
                 # A port that is free now, which the server itself looks for.
@@ -231,7 +234,11 @@ def test_an_image_of_a_real_registry_is_pulled_whole(kraken):
         cluster.write_config(node)
         cluster.start()
         # skopeo compares every blob with its digest.
-        subprocess.run(["skopeo", "copy", "--quiet", "--src-tls-verify=false", f"docker://{node.host}:15000/{name}", f"dir:{cluster.folder}/pulled"], check=True, timeout=300)
+        subprocess.run(
+            ["skopeo", "copy", "--quiet", "--src-tls-verify=false", f"docker://{node.host}:15000/{name}", f"dir:{cluster.folder}/pulled"],
+            check=True,
+            timeout=300,
+        )
 
 
 def test_an_upstream_registry_is_read_and_may_die(kraken):

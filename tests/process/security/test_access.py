@@ -160,7 +160,10 @@ def test_a_digest_is_read_only_through_a_repository_that_has_it(kraken: str) -> 
             (15000, "DELETE", "/v2/team-b/app/blobs/{}", {}, ""),
         ):
             for node in (first, second):
-                there, gone = (told(port, method, target, digest, node, headers=headers, body=body.replace("DIGEST", digest).encode() or None) for digest in (secret, nothing))
+                there, gone = (
+                    told(port, method, target, digest, node, headers=headers, body=body.replace("DIGEST", digest).encode() or None)
+                    for digest in (secret, nothing)
+                )
                 expected = 200 if "referrers" in target else 500 if "/tags/" in target else 404
                 assert there == gone and there[0] == expected, (port, method, target, headers, there, gone)
         assert first.registry("GET", f"/v2/team-b/app/manifests/{theirs}", headers=basic("bob")).status == 404
@@ -227,7 +230,6 @@ def test_each_repository_has_what_its_upstream_says_is_its_own(kraken: str) -> N
             assert answer.status == status and (status == 404 or answer.body == base), (repository, answer)
             target = f"/namespace/{repository.replace('/', '%2F')}/blobs/{digest_of(base)}/metainfo"
             wait_for(lambda: request("GET", node.host, 15003, target).status == status, 20, f"{status} for {repository}")  # noqa: B023 (done before the next)
-
 
 
 def test_who_may_only_push_adds_tags_and_moves_none(kraken: str) -> None:
@@ -373,7 +375,9 @@ def test_others_may_say_who_asks(kraken: str) -> None:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         with open(node.config, "a", encoding="utf-8") as file:
             file.write("    - {repositories: [ci/**], to: [group:builders], may: [push]}\n")
-            file.write(f"  issuers:\n    - {{issuer: https://ci, audience: registry, groups: teams, jwks: 'http://{server.server_name}:{server.server_port}/keys'}}\n")
+            file.write(
+                f"  issuers:\n    - {{issuer: https://ci, audience: registry, groups: teams, jwks: 'http://{server.server_name}:{server.server_port}/keys'}}\n"
+            )
         cluster.start()
         try:
             shown = {"Authorization": "Bearer " + Issuer.token()}

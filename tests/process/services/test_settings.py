@@ -12,7 +12,9 @@ from tests.support.harness import ROOT
 def check(kraken: str, folder: Path, role: str, text: str) -> subprocess.CompletedProcess[str]:
     file = folder / f"{role}.yaml"
     file.write_text(text)
-    return subprocess.run([kraken, "config", "check", "--kind", role, "--config", file], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    return subprocess.run(
+        [kraken, "config", "check", "--kind", role, "--config", file], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False
+    )
 
 
 def test_the_examples_are_valid(kraken: str, tmp_path: Path) -> None:

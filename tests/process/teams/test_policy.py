@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.process.teams.site import Image, TeamSite
+from tests.process.teams.site import Image
 from tests.support.harness import OCI_MANIFEST, Production, wait_for, webhook
 from tests.support.harness.access import PASSWORD, basic
 from tests.support.harness.private_registry import PrivateRegistry, password_of
@@ -78,7 +78,9 @@ class Model:
         in_file = {key for key in entries if key in self.in_file}
         if (foreign or (in_file & changed) - self.replaced) and not take_over:
             return None
-        if user and (name != "red" or in_file & changed or any(self.stored[key][0] for key in foreign) or any(team != "red" or kind == "quota" for kind, team in changed)):
+        if user and (
+            name != "red" or in_file & changed or any(self.stored[key][0] for key in foreign) or any(team != "red" or kind == "quota" for kind, team in changed)
+        ):
             return None
         return stored, (self.replaced - changed) | (in_file if take_over and not user else in_file & self.replaced)
 
@@ -134,7 +136,10 @@ class Model:
         versions = [first, {key: self.value_for(*key) for key in self.chance.sample(sorted(first), len(first) // 2)} | {("protect", "redder"): "v.*"}]
         before, victim = (self.stored, self.replaced), self.chance.choice(self.site.nodes)
         with ThreadPoolExecutor() as pool:
-            runs = [pool.submit(apply, self.site, self.document(name, one), options=["--take-over"], node=node) for one, node in zip(versions, self.site.nodes, strict=False)]
+            runs = [
+                pool.submit(apply, self.site, self.document(name, one), options=["--take-over"], node=node)
+                for one, node in zip(versions, self.site.nodes, strict=False)
+            ]
             threading.Event().wait(self.chance.random() / 4)  # chooses the moment of the fault
             victim.kill()
             codes = [run.result().returncode for run in runs]
@@ -216,7 +221,13 @@ def test_services_follow_a_document_and_need_their_secrets_after_a_restore(site,
         "mirrors": [{"host": upstream.url, "username": "red", "password": password_of("red")}],
         "remotes": {"replica": replica.as_remote() | {"match": ["^red/"]}},
     }
-    hook = {"name": "ci", "url": f"http://{host}:{webhook.PORT}/{SECRET}", "headers": {"Authorization": "Bearer word"}, "backoff": "1s", "repositories": ["red/**"]}
+    hook = {
+        "name": "ci",
+        "url": f"http://{host}:{webhook.PORT}/{SECRET}",
+        "headers": {"Authorization": "Bearer word"},
+        "backoff": "1s",
+        "repositories": ["red/**"],
+    }
     team = {"name": "red", "webhooks": [hook], "quotas": {}, "tokens": {"ci": {"may": ["push"], "on": ["red/**"], "secret": SECRET * 6}}}
     site.start().must("grant", "user:alice", "admin", "red/**")
 
@@ -224,7 +235,10 @@ def test_services_follow_a_document_and_need_their_secrets_after_a_restore(site,
         return site.ask(node, "HEAD", f"/v2/red/app/manifests/red?ns={upstream.address}", WRITER).status
 
     def push_and_wait(tag):
-        assert [site.push(login, f"{name}/app", tag, Image(tag, 100)).status for name, login in (("blue", WRITER), ("red", basic("ci", SECRET * 6)))] == [201, 201]
+        assert [site.push(login, f"{name}/app", tag, Image(tag, 100)).status for name, login in (("blue", WRITER), ("red", basic("ci", SECRET * 6)))] == [
+            201,
+            201,
+        ]
         wait_for(lambda: ("red/app", tag) in [told[1:3] for told in listener.told()], 30, "the webhook hears of the push")
         wait_for(lambda: replica.nodes[0].pull_manifest("red/app", tag).status == 200, 30, "the remote has the tag")
 
