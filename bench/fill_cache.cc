@@ -3,6 +3,7 @@
 //   fill_cache --images 1000000 --repositories 20000 --base sha256:... node0/metadata
 #include <CLI/CLI.hpp>
 
+#include "src/base/clock.h"
 #include "src/core/manifest.h"
 #include "src/node/metadata/state/shards.h"
 #include "src/node/metadata/state/tables.h"
@@ -38,6 +39,7 @@ class Filler {
       for (std::uint32_t repository = 0; repository < shape_.repositories; ++repository) add_repository(repository);
       for (std::uint32_t blob = 0; blob < digests_.size(); ++blob)
         if (shards_.of(digests_[blob]) == shard_) add_blob(digests_[blob], blob / kBlobsPerImage);
+      add_host_pulls();
       std::ranges::sort(rows_);
       kv::Batch batch;
       for (const auto& [family, key, value] : std::exchange(rows_, {})) {
@@ -97,7 +99,21 @@ class Filler {
     put(kTags, {repository, tag},
         TagRow{manifest, revision, push.time, false, cached, {{TagAction::kImport, revision}, revision}});
     put(kTagPulls, {repository, tag}, PulledRow{push.time});
+    put(kLastPulls, {repository, manifest}, LastPullRow{now_ms_ - image});
     put(kTagsByManifest, {repository, manifest, tag}, {});
+  }
+
+  /// One host has pulled each image.
+  void add_host_pulls() {
+    const std::string host = "10.0.0.1";
+    std::uint64_t rows = 0;
+    for (std::uint32_t image = 0; image < shape_.images; ++image) {
+      if (shards_.of(digests_[std::size_t{image} * kBlobsPerImage]) != shard_) continue;
+      const auto [repository, manifest, push] = ref_of(image);
+      put(kHostPulls, {manifest, repository, host}, HostPullRow{now_ms_ - image, fmt::format("v{}", image), rows});
+      put(kPullOrder, {rows++}, PullOrderRow{push.time, manifest, repository, host});
+    }
+    if (rows > 0) put(kPullRecord, {}, PullRecordRow{.rows = rows, .next = rows});
   }
 
   void add_blob(const Digest& digest, std::uint32_t image) {
@@ -115,6 +131,8 @@ class Filler {
     put(kRefs, {digest, ref.repository, ref.manifest, ref.push}, RefRow());
   }
 
+  const std::uint64_t now_ms_ =
+      static_cast<std::uint64_t>(system_clock().wall().time_since_epoch() / std::chrono::milliseconds(1));
   const Shape shape_;
   const Digest base_;
   const metadata::Shards shards_;

@@ -27,7 +27,7 @@ install(DIRECTORY deploy/monitoring/dashboards DESTINATION share/kraken/monitori
 # Listed by name, because a checkout may also hold a site's .env and keys there.
 set(from examples/distributed)
 install(DIRECTORY ${from}/scripts ${from}/cluster ${from}/test DESTINATION share/kraken/distributed USE_SOURCE_PERMISSIONS)
-install(FILES ${from}/README.md ${from}/.env.template ${from}/compose.yaml DESTINATION share/kraken/distributed)
+install(FILES examples/distributed/README.md ${from}/.env.template ${from}/compose.yaml DESTINATION share/kraken/distributed)
 install(FILES ${from}/compose/agent.yaml ${from}/compose/node.yaml ${from}/compose/nginx.conf ${from}/compose/prometheus.yml deploy/helm/files/alerts.yml
   DESTINATION share/kraken/distributed/compose)
 install(DIRECTORY deploy/helm DESTINATION share/kraken)

@@ -146,7 +146,7 @@ void use_days(Tree* tree) {
 void find_joined_keys(const Tree& tree, std::vector<std::string>& errors) {
   for (const Tree& item : tree.list) find_joined_keys(item, errors);
   for (const auto& [key, value] : tree.map) {
-    const std::size_t end = key.find_first_of(" :=");
+    const std::size_t end = key.find_first_of(" =");
     if (end != std::string::npos && value.kind == Tree::Kind::kNull)
       errors.push_back(fmt::format("{}: put a colon and a space after `{}`", tree.where(), key.substr(0, end)));
     find_joined_keys(value, errors);

@@ -398,7 +398,9 @@ std::optional<std::string> CommandLine::help_of(const std::vector<std::string>& 
     parents += (parents.empty() ? "" : " ") + app->get_name();
     app = below.front();
   }
-  return app == root_.get() && !words.empty() ? std::nullopt : std::optional(app->help(parents));
+  // App::help would describe the subcommand that is running.
+  if (words.empty()) return app->get_formatter()->make_help(app, app->get_name(), CLI::AppFormatMode::Normal);
+  return app == root_.get() ? std::nullopt : std::optional(app->help(parents));
 }
 
 }  // namespace kraken::tools

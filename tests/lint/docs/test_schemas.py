@@ -98,6 +98,8 @@ def test_every_operation_responds_as_described(cluster):
     call("setRetentionRule", repositories=team, tags=".*", newest=3)
     call("listRetentionRules")
     call("deleteRetentionRule", repositories=team)
+    assert call("applyPolicy", {"documents": ["{name: team-b, quotas: {team-b/**: 1GB}}"]})["changes"]
+    assert call("exportPolicy", name="team-b")["documents"]
     job = call("startPreheat", {"image": f"{app}:v1", "agents": ["*"]})["id"]
     call("listPreheats")
     call("getPreheat", id=job)

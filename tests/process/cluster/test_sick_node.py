@@ -63,6 +63,9 @@ def wrong_password(site: Site, node: Node) -> Iterator[None]:
     # The node is ready, so a load balancer sends clients to it. The second pull is of a cached tag that has moved.
     for layer in (os.urandom(200_000), os.urandom(200_000)):
         check_pull(node, "upstream/moving", "latest", site.upstream.image("latest", [layer]), [layer])
+    # Another node commits each manifest at about the time at which this one reads it again.
+    for tag in map(str, range(60)):
+        check_pull(node, "upstream/moving", tag, site.upstream.image(tag, []), [])
     assert node.registry("GET", "/v2/upstream/moving/manifests/absent").status == 404
     Path(f"{node.folder}.password").write_text(PASSWORD, encoding="ascii")
 

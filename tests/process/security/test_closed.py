@@ -141,7 +141,7 @@ def test_the_default_rules_of_the_latest_release_become_grants_once(kraken: str,
             cluster.wait_ready([node.start()])
             assert pushes(cluster) == {201}
         listed = typist.type("kraken grant")
-        assert sorted(listed.split()[3:]) == sorted(["group:agents", "pull", "**", "group:users", "push,overwrite", "**"])
+        assert sorted(listed.split()[4:]) == sorted(["group:agents", "pull", "**", "command", "group:users", "push,overwrite", "**", "command"])
 
         wait_for(lambda: "all nodes support" in typist.type("kraken rollout status"), 30, "the rollout can end")
         typist.type("kraken rollout finish")

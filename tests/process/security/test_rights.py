@@ -30,7 +30,7 @@ def typist_on(cluster: Cluster, node: int = 0) -> Typist:
 def test_only_agents_have_a_permission_at_first_and_it_can_be_revoked_for_good(kraken: str) -> None:
     with guarded(kraken, nodes=1) as cluster:
         typist, (node,) = typist_on(cluster.start()), cluster.nodes
-        assert typist.type("kraken grant").split()[3:] == ["group:agents", "pull", "**"]
+        assert typist.type("kraken grant").split()[4:] == ["group:agents", "pull", "**", "command"]
         typist.type("kraken revoke user:alice all '**'", code=5)
         typist.type("kraken revoke group:agents all '**'")
         node.stop()
@@ -86,7 +86,7 @@ def test_a_node_that_was_away_goes_by_it_before_it_answers(kraken: str) -> None:
         away.start()
         cluster.wait_ready([away])
         assert away.registry("GET", "/v2/", headers=basic("alice", "a long secret")).status == 401
-        assert typist_on(cluster, 2).type("kraken user list").split() == ["USER", "GROUPS"]
+        assert typist_on(cluster, 2).type("kraken user list").split() == ["USER", "GROUPS", "SOURCE"]
 
 
 def test_who_is_no_administrator_changes_nothing(kraken: str) -> None:

@@ -65,7 +65,8 @@ def test_names_are_found_and_nothing_is_replaced_unasked(site, tmp_path):
     stored = site.report("retention", "ls")["rules"]
     assert [code(f"{rule} 2"), code(f"{rule} 1"), code("retention set team-a/** --untagged 7d")] == [0, 9, 9]
     assert site.report("retention", "ls")["rules"] == stored
-    assert code(f"{rule} 1 --replace") == 0 and site.report("retention", "ls")["rules"][0]["newest"] == 1
+    assert code(f"{rule} 1 --replace") == 0
+    assert [one["newest"] for one in site.report("retention", "ls")["rules"] if one["source"] == "command"] == [1]
 
     leaked = basic("ci", site.must("token", "create", "ci", "--may", "pull", "--on", "x").strip())
     assert request("PATCH", site.node.host, 14002, "/rights/tokens?name=ci").status == 200

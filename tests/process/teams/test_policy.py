@@ -325,7 +325,7 @@ def test_the_guide_onboards_changes_and_moves_a_team(site, kraken, tmp_path):
     [
         ('tokens: {ci: {may: [push], on: [red/**], ttl: "${WORD}"}}', 'invalid ttl: "${WORD}"'),
         ("tokens: {ci: {may: [push], on: [red/**], secret THE_SECRET}}", "put a colon and a space after `secret`"),
-        ("tokens: {ci: {may: [push], on: [red/**], secret:THE_SECRET}}", "put a colon and a space after `secret`"),
+        ("tokens: {ci: {may: [push], on: [red/**], secret:THE_SECRET}}", "secret needs a space after the colon"),
         ('webhooks: [{name: ci, url: "http://a/", headers: {"Authorization Bearer ${WORD}"}}]', "after `Authorization`"),
         ('quotas: {red/**: "${file:word}"}', "${file:word}"),
     ],

@@ -105,7 +105,7 @@ def test_a_team_manages_its_people_and_robots(site):
     site.must("grant", "group:team-a", "pull", "base/**")
     site.must("group", "add", "ops", "user:bob")
     assert [site.run_as("alice", f"group add {group} user:alice").returncode for group in ("ops", "team-b", "team-a")] == [1, 1, 1]
-    assert site.run_as("alice", "group list").stdout.split()[2:] == ["team-a/devs", "user:carol"]
+    assert site.run_as("alice", "group list").stdout.split()[3:] == ["team-a/devs", "user:carol", "command"]
 
     assert site.run_as("carol", "usage").returncode == 0
     assert site.cli("user", "password", stdin="another one", HOME=f"{site.folder}/home-carol").returncode == 0

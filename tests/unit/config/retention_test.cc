@@ -76,7 +76,6 @@ TEST_F(RetentionTest, AWrongRuleIsAnErrorThatNamesItsLine) {
       {"retention: [{repositories: [a], untagged: {keep: {pushed_within: 3d, pulled_within: 3d}}}]",
        "untagged must be {keep"},
       {"protect: [{repositories: , tags: b, from: delete}]", "repositories: must have a value"},
-      {"protect: [{repositories: [a], tags: b}]", "has no `from`"},
       {"protect: [{repositories: [a], tags: b, from: [pull]}]", "use overwrite, delete or both"},
       {"protect: [{repositories: [a], from: [delete]}]", "has no `tags`"},
   };

@@ -20,10 +20,11 @@ net::Task<void> prove_and_mount(const backend::Place& place, metadata::Client& m
 }  // namespace
 
 net::Task<bool> BackendCache::claim(Repository repository, Digest digest) {
-  KR_CO_TRY(const auto own, co_await metadata_.blobs.get_in(repository, digest));
-  if (own.readable()) co_return true;
+  // In this order, a fetch for this repository that commits in between does not look like another repository's.
   KR_CO_TRY(const auto found, co_await metadata_.blobs.get(digest));
   if (!found.readable()) co_return false;
+  KR_CO_TRY(const auto own, co_await metadata_.blobs.get_in(repository, digest));
+  if (own.readable()) co_return true;
   const backend::Place* const place = place_of(repository.str());
   if (place == nullptr) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
   Runs::Work work = [=, this](const std::shared_ptr<Run>&) {

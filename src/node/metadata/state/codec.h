@@ -126,6 +126,8 @@ constexpr std::size_t least_bytes() {
     return 4;
   else if constexpr (std::same_as<T, std::string> || std::same_as<T, TagName> || std::same_as<T, Repository>)
     return 4;
+  else if constexpr (std::same_as<T, PutSetting>)
+    return 6;
   else if constexpr (std::same_as<T, PulledTag> || std::same_as<T, std::uint64_t> || std::same_as<T, RawRow>)
     return 8;
   else if constexpr (std::same_as<T, PushStamp> || std::same_as<T, TagPulled>)

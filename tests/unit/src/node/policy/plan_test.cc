@@ -130,7 +130,8 @@ TEST_F(Plans, AnEntryOfAnotherSourceIsAConflictUntilItIsTakenOver) {
   const std::string moved = "{name: site, quotas: {a/**: 1GB}}";
   EXPECT_THAT(apply_text(moved), is_refused(Code::kConflict, "document a;"));
   EXPECT_THAT(apply({{moved}, {"a"}}), ElementsAre("change quota a/**"));
-  EXPECT_THAT(plan({.remove = {"a/b"}})->result.warnings, ElementsAre(HasSubstr("applies again")));
+  EXPECT_THAT(plan({.remove = {"a/b"}})->result.warnings,
+              ElementsAre(HasSubstr("applies again"), HasSubstr("still has access")));
 }
 
 TEST_F(Plans, OfTwoAtOnceForOneDocumentOnlyOneIsWritten) {
