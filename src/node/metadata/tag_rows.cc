@@ -21,6 +21,11 @@ Result<TagFound> tag_found(std::string_view bytes) {
   return found;
 }
 
+net::Task<> list_into(state::RepositoriesAnswer& answer, Client& client, ShardId shard, state::ListRepositories query) {
+  KR_CO_TRY(answer, co_await ask(client, shard, std::move(query), Read::kLinearizable));
+  co_return Result<>();
+}
+
 }  // namespace
 
 net::Task<TagFound> TagRows::get(Repository repository, TagName tag, Read read) {
@@ -55,10 +60,8 @@ net::Task<RepositoriesPage> TagRows::list_repositories(std::string after, std::u
   for (std::uint32_t each = limit / client_.shards().count() + 2; !open.empty(); each *= 2) {
     const auto asked = std::exchange(open, {});
     std::vector<state::RepositoriesAnswer> answers(asked.size());
-    const auto read = [&](std::size_t i) -> net::Task<> {
-      const state::ListRepositories query{asked[i].second, each};
-      KR_CO_TRY(answers[i], co_await ask(client_, asked[i].first, query, Read::kLinearizable));
-      co_return Result<>();
+    const auto read = [&](std::size_t i) {
+      return list_into(answers[i], client_, asked[i].first, {asked[i].second, each});
     };
     // This ends at the first error. Without a quorum, each shard would wait for a leader.
     KR_CO_CHECK(co_await net::for_each_index(asked.size(), 32, read));

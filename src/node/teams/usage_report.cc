@@ -63,6 +63,19 @@ void apply_limit(Usage& team, std::uint64_t limit, TeamBytes whole) {
   if (!room) team.refusal = room.error().detail;
 }
 
+using CountedSizes = std::vector<std::pair<Usage*, tasks::RepositorySize>>;
+
+/// Adds nothing if the count fails or is late.
+net::Task<> count_before(MonotonicTime deadline, tasks::RepositorySizes& sizes, Usage& repository,
+                         CountedSizes& counted) {
+  const Duration left = deadline - system_clock().monotonic();
+  const auto name = Repository::parse(repository.name);
+  if (left <= Duration::zero() || !name) co_return Result<>();
+  const auto size = co_await net::with_deadline(left, sizes.of(*name));
+  if (size) counted.emplace_back(&repository, *size);
+  co_return Result<>();
+}
+
 }  // namespace
 
 net::Task<UsageReport> UsageReporter::own_traffic() {
@@ -101,15 +114,8 @@ net::Task<> UsageReporter::count_cached(std::vector<Usage>& repositories) {
       open.push_back(&one);
     }
   }
-  std::vector<std::pair<Usage*, tasks::RepositorySize>> counted;
-  const auto count = [&](std::size_t i) -> net::Task<> {
-    const Duration left = deadline - system_clock().monotonic();
-    const auto name = Repository::parse(open[i]->name);
-    if (left <= Duration::zero() || !name) co_return Result<>();
-    const auto size = co_await net::with_deadline(left, sizes_.of(*name));
-    if (size) counted.emplace_back(open[i], *size);
-    co_return Result<>();
-  };
+  CountedSizes counted;
+  const auto count = [&](std::size_t i) { return count_before(deadline, sizes_, *open[i], counted); };
   // Small ones first, so that one that never ends in time holds up no other.
   std::ranges::sort(open, {}, &Usage::cached_manifests);
   KR_CO_CHECK(co_await net::for_each_index(open.size(), kScansAtOnce, count));
