@@ -151,7 +151,7 @@ std::string openapi_document() {
   all.add("getUsage", kTeams.usage, "Show storage, quotas and the last hour's pushes", "repositories");
   all.add("setQuota", kTeams.set_quota, "Set a quota, such as 500GB", "", "repositories size");
   all.add("deleteQuota", kTeams.remove_quota, "Remove a quota", "repositories", "repositories");
-  all.add("listRetentionRules", kTeams.retention_rules, "List the retention rules");
+  all.add("listRetentionRules", kTeams.retention_rules, "List the stored retention rules");
   all.add("setRetentionRule", kTeams.set_retention, "Store a retention rule, or with `replace` change one");
   all.add("deleteRetentionRule", kTeams.remove_retention, "Remove a stored retention rule", "repositories");
   all.add("listPreheats", kPreheat.list, "List recent preheat jobs");

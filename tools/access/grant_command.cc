@@ -41,7 +41,9 @@ struct RevokeRightArguments : RightArguments {
 };
 
 Outcome list_grants(const std::string& host) {
-  const auto answer = AdminSession(host).call(api::kPermissions.list());
+  auto call = api::kPermissions.list();
+  call.set("files", "true");
+  const auto answer = AdminSession(host).call(std::move(call));
   if (!answer) return failure(answer.error(), "grant");
   Rows rows{{"SUBJECT", "PERMISSIONS", "REPOSITORIES", "SOURCE"}};
   for (const auto& rule : answer->rules)

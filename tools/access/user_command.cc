@@ -98,10 +98,7 @@ Result<api::Saved> put_user(const AddUserArguments& arguments) {
   KR_CHECK(cluster.connect(api::kPermissions.put_user.ports));  // the list is also served on another port
   // Also with --replace: without a CA this is plain HTTP, which a node with TLS must refuse before it gets the hash.
   KR_TRY(const api::Directory directory, cluster.call(api::kPermissions.list()));
-  const auto is_replaced = [&](const api::Directory::User& user) {
-    return user.name == arguments.name && user.source != "access.htpasswd";  // for which the node names the remedy
-  };
-  if (!arguments.replace && std::ranges::any_of(directory.users, is_replaced))
+  if (!arguments.replace && std::ranges::count(directory.users, arguments.name, &api::Directory::User::name) > 0)
     return fail(Code::kConflict, "user {} exists; pass --replace to change their password", arguments.name);
   KR_TRY(const std::string password, read_new_password());
   KR_TRY(const std::string line, access::line_of(arguments.name, password));
@@ -159,7 +156,9 @@ Outcome remove_user(const UserArguments& arguments) {
 }
 
 Outcome list_users(const ListUsersArguments& arguments) {
-  const auto answer = AdminSession(arguments.host).call(api::kPermissions.list());
+  auto call = api::kPermissions.list();
+  call.set("files", "true");
+  const auto answer = AdminSession(arguments.host).call(std::move(call));
   if (!answer) return failure(answer.error(), "user list");
   Rows rows{{"USER", "GROUPS", "SOURCE"}};
   for (const auto& user : answer->users)

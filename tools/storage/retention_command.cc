@@ -118,7 +118,7 @@ Result<> check_new_rule(const api::Teams::Retention& rule, const AdminSession& c
   if (rule.replace) return {};
   KR_TRY(const auto stored, cluster.call(api::kTeams.retention_rules()));
   for (const tasks::StoredRetention& other : stored.rules)
-    if (other.source != "node.yaml" && other.repositories == rule.repositories && !other.deletes_like(wanted))
+    if (other.repositories == rule.repositories && !other.deletes_like(wanted))
       return fail(Code::kConflict, "{} has another rule, see `kraken retention ls`; pass --replace to change it",
                   rule.repositories);
   return {};
@@ -140,7 +140,9 @@ Outcome remove_rule(const RuleArguments& arguments, const AdminSession& cluster)
 }
 
 Outcome list_rules(const AdminSession& cluster) {
-  KR_TRY(const auto all, cluster.call(api::kTeams.retention_rules()));
+  auto call = api::kTeams.retention_rules();
+  call.set("files", "true");
+  KR_TRY(const auto all, cluster.call(std::move(call)));
   const auto period = [](std::uint64_t seconds) {
     return seconds == 0 ? "-" : human_duration(static_cast<double>(seconds));
   };

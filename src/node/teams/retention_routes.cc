@@ -90,6 +90,7 @@ net::Task<tasks::StoredRetentions> list_retention(Context& context, const Reques
   for (const policy::EntryPtr& entry : snapshot->all<policy::Retention>()) {
     const auto& [rule, by, at] = entry->as<policy::Retention>();
     if (!http::check_admin(head, rule.repositories.front())) continue;
+    if (entry->source.is_file && head.query("files") != "true") continue;
     all.rules.emplace_back(tasks::StoredRetention::of(rule, by, at)).source = entry->source.str();
   }
   co_return all;

@@ -67,6 +67,7 @@ def test_names_are_found_and_nothing_is_replaced_unasked(site, tmp_path):
     assert site.report("retention", "ls")["rules"] == stored
     assert code(f"{rule} 1 --replace") == 0
     assert [one["newest"] for one in site.report("retention", "ls")["rules"] if one["source"] == "command"] == [1]
+    assert [one["source"] for one in request("GET", site.node.host, 14002, "/retention/rules").json()["rules"]] == ["command"]
 
     leaked = basic("ci", site.must("token", "create", "ci", "--may", "pull", "--on", "x").strip())
     assert request("PATCH", site.node.host, 14002, "/rights/tokens?name=ci").status == 200

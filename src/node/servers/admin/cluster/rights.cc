@@ -275,9 +275,11 @@ net::Task<Saved> revoke(Shared deps, const RequestHead& head, Permissions::Rule 
 // ---- to be seen
 
 std::vector<api::Directory::User> users_of(const access::Gate& gate, const policy::Snapshot& snapshot,
-                                           const std::map<std::string, api::Directory::Member>& members) {
+                                           const std::map<std::string, api::Directory::Member>& members,
+                                           bool with_files) {
   std::map<std::string, std::string> sources;
-  for (const std::string& name : gate.users_of_file()) sources[name] = "access.htpasswd";
+  if (with_files)
+    for (const std::string& name : gate.users_of_file()) sources[name] = "access.htpasswd";
   for (const policy::EntryPtr& entry : snapshot.all<config::User>())
     if (std::string& source = sources[entry->as<config::User>().name]; source.empty() || entry->source.replaces_file)
       source = entry->source.str();
@@ -300,8 +302,9 @@ net::Task<api::Directory> list(Shared deps, const RequestHead& head) {
   };
   if (std::ranges::count(*snapshot->rights(), std::string(metadata::kOnlyRules.prefix), &metadata::Setting::name) == 0)
     for (const config::AccessRule& rule : deps->gate->first_rules()) add_rule(rule, {});
+  const bool with_files = head.query("files") == "true";
   for (const policy::EntryPtr& entry : snapshot->all<config::AccessRule>())
-    add_rule(entry->as<config::AccessRule>(), entry->source);
+    if (with_files || !entry->source.is_file) add_rule(entry->as<config::AccessRule>(), entry->source);
 
   const bool wants_groups = head.query("groups") == "true";
   std::map<std::string, api::Directory::Member> members;
@@ -313,7 +316,7 @@ net::Task<api::Directory> list(Shared deps, const RequestHead& head) {
     member.sources.push_back(entry->source.str());
   }
   for (const auto& [who, member] : members) all.groups.push_back(member);
-  if (sees_all) all.users = users_of(*deps->gate, *snapshot, members);
+  if (sees_all) all.users = users_of(*deps->gate, *snapshot, members, with_files);
   co_return all;
 }
 

@@ -15,7 +15,7 @@ const needsLogins = session => !session.subject && "Authentication is off, so an
 const needsAdmin = session => !session.cluster_admin && "Only the cluster's administrator may see these.";
 const needsAdminPort = session => needsAdmin(session) || (!session.admin && "These are shown only on the admin port.");
 
-const RIGHTS = "/rights?groups=true";
+const RIGHTS = "/rights?groups=true&files=true";
 const SECTIONS = [
   ["Permissions", RIGHTS, [needsLogins], ({rules}) => entries(rules, {
     Subject: rule => strong(rule.to), May: rule => list(rule.may), Repositories: rule => podName(rule.repositories),
