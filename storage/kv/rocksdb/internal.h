@@ -4,6 +4,7 @@
 #include <array>
 #include <atomic>
 #include <filesystem>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -45,7 +46,11 @@ class Damage;
 
 using Handles = std::array<rocksdb::ColumnFamilyHandle*, kFamilies>;
 
-Result<std::unique_ptr<ShardImport>> begin_import(rocksdb::DB& db, const Handles& handles, ShardId shard,
-                                                  const std::filesystem::path& folder, Damage& damage);
+/// Of a shard's rows. Ingesting tables takes tens of milliseconds however small they are, so fewer are written as a batch.
+inline constexpr std::size_t kIngestedBytesMin = 1 << 20;
+using WriteSynced = std::function<Result<>(const Batch&)>;
+
+std::unique_ptr<ShardImport> begin_import(rocksdb::DB& db, const Handles& handles, ShardId shard,
+                                          const std::filesystem::path& folder, Damage& damage, WriteSynced write);
 
 }  // namespace kraken::kv::rocks

@@ -205,7 +205,8 @@ class RocksStore final : public Store {
 
   Result<std::unique_ptr<ShardImport>> begin_import(ShardId shard) override {
     if (read_only_) return fail(Code::kUnsupported, "{} is open read-only", folder_.string());
-    return rocks::begin_import(*database_->db, database_->handles, shard, folder_ / "import", *database_->damage);
+    return rocks::begin_import(*database_->db, database_->handles, shard, folder_ / "import", *database_->damage,
+                               [this](const Batch& batch) { return write(batch, Durability::kSynced); });
   }
 
   bool damaged() const override { return database_->damage->any(); }

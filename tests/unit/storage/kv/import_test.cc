@@ -32,9 +32,10 @@ TEST(SnapshotImport, SurvivesABusyStore) {
   Damage damage;
   const ShardId shard(1);
   const std::string key = shard_prefix(shard) + "key";
+  const std::string large(kIngestedBytesMin, 'v');
   const auto import_row = [&]() -> Result<> {
-    KR_TRY(const auto rows, begin_import(db, handles, shard, temporary.path() / "import", damage));
-    KR_CHECK(rows->add(family_at(1), key, "value"));
+    const auto rows = begin_import(db, handles, shard, temporary.path() / "import", damage, nullptr);
+    KR_CHECK(rows->add(family_at(1), key, large));
     return rows->commit(Batch());
   };
 
@@ -48,7 +49,7 @@ TEST(SnapshotImport, SurvivesABusyStore) {
   db.refusals = 2;
   ASSERT_TRUE(import_row());
   ASSERT_TRUE(db.Get({}, handles[1], key, &value).ok());
-  EXPECT_EQ(value, "value");
+  EXPECT_EQ(value, large);
 }
 
 }  // namespace

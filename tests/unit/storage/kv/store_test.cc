@@ -106,36 +106,39 @@ TEST_P(StoreSuite, SyncsAreCounted) {
 }
 
 TEST_P(StoreSuite, AnImportReplacesOneShardInEveryFamily) {
-  put(*store_, Family::kTag, key(1, "old"), "x");
-  put(*store_, Family::kTag, key(1, "z"), "x");
-  put(*store_, Family::kTag, key(2, "stays"), "x");
-  put(*store_, Family::kBlob, key(1, "old"), "x");
-  put(*store_, Family::kRaft, key(1, "log1"), "x");
-  put(*store_, Family::kRaft, key(1, "vote"), "x");
-  auto import = store_->begin_import(ShardId{1});
-  ASSERT_TRUE(import);
-  ASSERT_TRUE((*import)->add(Family::kTag, key(1, "a"), "1"));
-  ASSERT_TRUE((*import)->add(Family::kTag, key(1, "old"), "2"));
-  ASSERT_TRUE((*import)->add(Family::kSession, key(1, "a"), "3"));
-  EXPECT_EQ(store_->get(Family::kTag, key(1, "z")).value(), "x");
-  Batch raft;
-  raft.put(Family::kRaft, key(1, "snap"), "meta");
-  raft.erase_range(Family::kRaft, key(1, "log"), key(1, "loh"));
-  raft.put(Family::kRaft, key(1, "log0"), "kept");
-  const auto committed = (*import)->commit(raft);
-  ASSERT_TRUE(committed) << committed.error().to_string();
-  import->reset();
-  for (int i = 0; i < 2; ++i) {
-    EXPECT_EQ(rows(*store_, Family::kTag, "", "", false),
-              (Rows{{key(1, "a"), "1"}, {key(1, "old"), "2"}, {key(2, "stays"), "x"}}));
-    EXPECT_TRUE(rows(*store_, Family::kBlob, "", "", false).empty());
-    EXPECT_EQ(store_->get(Family::kSession, key(1, "a")).value(), "3");
-    EXPECT_EQ(rows(*store_, Family::kRaft, "", "", false),
-              (Rows{{key(1, "log0"), "kept"}, {key(1, "snap"), "meta"}, {key(1, "vote"), "x"}}));
-    restart();
+  // RocksDB writes a small shard as a batch, and ingests a large one.
+  for (const std::string& last : {std::string("3"), std::string(2 << 20, '3')}) {
+    put(*store_, Family::kTag, key(1, "old"), "x");
+    put(*store_, Family::kTag, key(1, "z"), "x");
+    put(*store_, Family::kTag, key(2, "stays"), "x");
+    put(*store_, Family::kBlob, key(1, "old"), "x");
+    put(*store_, Family::kRaft, key(1, "log1"), "x");
+    put(*store_, Family::kRaft, key(1, "vote"), "x");
+    auto import = store_->begin_import(ShardId{1});
+    ASSERT_TRUE(import);
+    ASSERT_TRUE((*import)->add(Family::kTag, key(1, "a"), "1"));
+    ASSERT_TRUE((*import)->add(Family::kTag, key(1, "old"), "2"));
+    ASSERT_TRUE((*import)->add(Family::kSession, key(1, "a"), last));
+    EXPECT_EQ(store_->get(Family::kTag, key(1, "z")).value(), "x");
+    Batch raft;
+    raft.put(Family::kRaft, key(1, "snap"), "meta");
+    raft.erase_range(Family::kRaft, key(1, "log"), key(1, "loh"));
+    raft.put(Family::kRaft, key(1, "log0"), "kept");
+    const auto committed = (*import)->commit(raft);
+    ASSERT_TRUE(committed) << committed.error().to_string();
+    import->reset();
+    for (int i = 0; i < 2; ++i) {
+      EXPECT_EQ(rows(*store_, Family::kTag, "", "", false),
+                (Rows{{key(1, "a"), "1"}, {key(1, "old"), "2"}, {key(2, "stays"), "x"}}));
+      EXPECT_TRUE(rows(*store_, Family::kBlob, "", "", false).empty());
+      EXPECT_EQ(store_->get(Family::kSession, key(1, "a")).value(), last);
+      EXPECT_EQ(rows(*store_, Family::kRaft, "", "", false),
+                (Rows{{key(1, "log0"), "kept"}, {key(1, "snap"), "meta"}, {key(1, "vote"), "x"}}));
+      restart();
+    }
+    put(*store_, Family::kTag, key(1, "after"), "y");
+    EXPECT_EQ(store_->get(Family::kTag, key(1, "after")).value(), "y");
   }
-  put(*store_, Family::kTag, key(1, "after"), "y");
-  EXPECT_EQ(store_->get(Family::kTag, key(1, "after")).value(), "y");
 }
 
 TEST_P(StoreSuite, AnImportRefusesWhatDoesNotBelong) {
