@@ -134,23 +134,31 @@ std::filesystem::path Store::path_of(const Digest& digest) const {
   return blob_path(options_.path, digest);
 }
 
+Result<> Store::make_outer_folders(const std::filesystem::path& needed) {
+  const std::scoped_lock lock(outer_mutex_);
+  if (has_outer_folders_ && ::access(needed.c_str(), F_OK) == 0) return {};
+  has_outer_folders_ = false;
+  const auto folder = [this](unsigned outer) { return options_.path / fmt::format("{:02x}", outer); };
+  for (unsigned outer = 0; outer <= UINT8_MAX; ++outer) KR_CHECK(file::make_folders(folder(outer)));
+  // Also where they were there: a process that died may have made them without this.
+  const auto synced = file::sync_folder(options_.path);
+  // A second sync that succeeds would prove nothing, so the next try makes them anew. Those that hold something were synced before.
+  for (unsigned outer = 0; !synced && outer <= UINT8_MAX; ++outer) ::rmdir(folder(outer).c_str());
+  has_outer_folders_ = synced.has_value();
+  return synced;
+}
+
 Result<> Store::make_folder_of(const Digest& digest) {
   {
     const std::scoped_lock lock(mutex_);
     if (folders_.test(digest.prefix())) return {};
   }
   const std::filesystem::path inner = path_of(digest).parent_path();
+  if (options_.sync) KR_CHECK(make_outer_folders(inner.parent_path()));
   KR_CHECK(file::make_folders(inner));
-  // Also where they were there: a process that died may have made them without this.
-  if (options_.sync) {
-    auto synced = file::sync_folder(inner.parent_path());
-    if (synced) synced = file::sync_folder(options_.path);
-    if (!synced) {
-      // A second sync that succeeds would prove nothing, so the next try makes them anew. Those that hold something were synced before.
-      ::rmdir(inner.c_str());
-      ::rmdir(inner.parent_path().c_str());
-      return synced;
-    }
+  if (auto synced = options_.sync ? file::sync_folder(inner.parent_path()) : Result<>(); !synced) {
+    ::rmdir(inner.c_str());  // as above
+    return synced;
   }
   const std::scoped_lock lock(mutex_);
   folders_.set(digest.prefix());

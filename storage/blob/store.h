@@ -118,6 +118,8 @@ class Upload {
   std::vector<std::uint32_t> piece_sums(std::uint64_t piece_length) const { return summer_->finish(piece_length); }
   /// For reading what was written so far, any thread.
   int fd() const;
+  /// The first step of `place`, which may come before `Arrive`. REQUIRES: finished.
+  Result<> sync();
   /// Syncs the file, renames it to its digest's name (over a file that is there already: these bytes were just checked)
   /// and syncs the folders. After a failed sync nothing is under that name, and the next call writes the bytes anew. Repeating it is
   /// harmless. REQUIRES: finished, the digest's lock held, and its `Arrive` (or record) acknowledged
@@ -163,6 +165,7 @@ class Upload {
   bool broken_ = false;
   bool placed_ = false;
   bool passes_on_ = false;
+  bool is_synced_ = false;  // for the next `place`
   bool lost_ = false;  // a sync of the file or its folder failed, so what is on the disk is not known
 };
 
@@ -186,6 +189,9 @@ class Store {
   Result<std::unique_ptr<Upload>> create_upload(std::string_view name, std::uint64_t expected_bytes, Reserve reserve = Reserve::kKept);
   /// The same with space that the caller has got from `ledger()`.
   Result<std::unique_ptr<Upload>> create_claimed(std::string_view name, std::unique_ptr<Ledger::Claim> claim);
+
+  /// Makes the folder of a blob durable. `Upload::place` does it unless it was done before.
+  Result<> make_folder_of(const Digest& digest);
 
   /// kNotFound where there is no such file.
   Result<Blob> open_blob(const Digest& digest) const;
@@ -241,7 +247,8 @@ class Store {
   explicit Store(Options options);
   Result<> load_id();
   Result<> remove_leftovers();
-  Result<> make_folder_of(const Digest& digest);
+  /// Makes all 256 of them with one sync, unless `needed` is known to be durable.
+  Result<> make_outer_folders(const std::filesystem::path& needed);
   void keep_recent(const Digest& digest, int fd, std::uint64_t bytes) const;
 
   Options options_;
@@ -251,6 +258,8 @@ class Store {
   UniqueFd lock_;
   std::unique_ptr<Syncer> syncer_;
   mutable TtlCache<std::string> recent_{CacheKind::kSmallBlobs};
+  std::mutex outer_mutex_;
+  bool has_outer_folders_ = false;  // guarded by outer_mutex_
   std::mutex mutex_;  // all below
   std::bitset<65536> folders_;  // by the digest's first 16 bits: known to be there, durably
   std::unordered_map<Digest, Compared> compared_;

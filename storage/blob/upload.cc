@@ -204,6 +204,15 @@ Result<> Upload::sync_bytes() {
   return file::sync(fd());
 }
 
+Result<> Upload::sync() {
+  KR_ASSERT(finished_);
+  if (placed_ || is_synced_ || !store_.options_.sync) return {};
+  const bool again = std::exchange(lost_, true);  // until it is placed
+  KR_CHECK(again ? write_anew() : sync_bytes());
+  is_synced_ = true;
+  return {};
+}
+
 Result<> Upload::place() {
   KR_ASSERT(finished_);
   if (placed_) {
@@ -211,10 +220,8 @@ Result<> Upload::place() {
     return fail(Code::kConflict, "blob {} was removed right after it was stored; restart the upload", finished_->str());
   }
   KR_CHECK(store_.make_folder_of(*finished_));
-  if (store_.options_.sync) {
-    const bool again = std::exchange(lost_, true);  // until the end of this call
-    KR_CHECK(again ? write_anew() : sync_bytes());
-  }
+  KR_CHECK(sync());
+  is_synced_ = false;
   const std::filesystem::path target = store_.path_of(*finished_);
   const bool was_there = store_.has(*finished_);
   if (::rename(path_.c_str(), target.c_str()) != 0) {

@@ -339,7 +339,11 @@ net::Task<Written> store_manifest(Catalog& catalog, ManifestPush push) {
 
   for (int tries = 0; tries < kTries; ++tries) {
     Duration now{};
-    if (may_retag) {
+    const auto recent =
+        push.is_new && tries == 0 ? client.recent_time(client.shards().of(push.repository)) : std::nullopt;
+    if (recent) {
+      now = *recent;
+    } else if (may_retag) {
       KR_CO_TRY(Tagged there, co_await tag_what_is_there(catalog, push));
       if (there.written) co_return *std::move(there.written);
       now = there.now;

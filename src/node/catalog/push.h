@@ -47,6 +47,7 @@ struct ManifestPush {
   std::string from = {};                               // the id of the cluster that replicates it; empty for a client
   bool keep = false;                                   // the client may add tags, but not move them
   bool skips_write_through = false;
+  bool is_new = false;         // a read has just shown that the repository lacks the manifest
   bool has_its_blobs = false;  // an upstream has granted them, so the repository need not have them yet
   bool is_load = false;        // an administrator sends it in place of an upstream's image
   std::optional<Provenance> provenance = std::nullopt;  // none: a client pushes it now

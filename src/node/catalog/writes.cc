@@ -177,6 +177,7 @@ net::Task<Written> Catalog::try_put(ManifestPush& push) {
     KR_CO_TRY(auto refused, co_await describe_unread(*this, push));
     if (refused) co_return *std::move(refused);
   }
+  push.is_new = push.sent.has_value();
   if (push.sent) {
     if (QuotaPort* const quota = quota_of(push.repository))
       KR_CO_CHECK(co_await quota->admit_body(push.repository, push.size));

@@ -40,7 +40,20 @@ net::Task<state::Outcome> Client::submit(std::optional<ShardId> shard, std::stri
         "{} is unavailable until the upgrade is finished; upgrade every node, then run `kraken rollout finish`", name);
   if (!shard) co_return fail(Code::kInternal, "{}: the command needs an explicit shard", name);
   KR_CO_TRY(const std::string result, co_await port_.propose(*shard, std::move(command), options_.write_deadline));
-  co_return state::decode_outcome(result);
+  KR_CO_TRY(state::Outcome outcome, state::decode_outcome(result));
+  if (options_.clock != nullptr) {
+    const std::scoped_lock lock(mutex_);
+    seen_times_[*shard] = {outcome.now, options_.clock->monotonic()};
+  }
+  co_return outcome;
+}
+
+std::optional<Duration> Client::recent_time(ShardId shard) const {
+  constexpr Duration kRecent = std::chrono::minutes(10);
+  const std::scoped_lock lock(mutex_);
+  const auto seen = seen_times_.find(shard);
+  if (seen == seen_times_.end() || options_.clock->monotonic() - seen->second.at > kRecent) return std::nullopt;
+  return seen->second.replicated;
 }
 
 net::Task<std::string> Client::query(ShardId shard, std::string query, Read read) {

@@ -7,7 +7,9 @@
 // Threads: any loop. The client outlives its calls, and what it is given outlives the client.
 
 #include <functional>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
@@ -113,6 +115,8 @@ class Client {
 
   /// Advances the shard's replicated time, and returns it.
   net::Task<Duration> tick(ShardId shard);
+  /// The shard's replicated time at this node's last proposal, if that was within ten minutes.
+  std::optional<Duration> recent_time(ShardId shard) const;
   net::Task<Duration> time(ShardId shard, Read read = Read::kLocal);
   net::Task<> announce(ShardId shard, state::PeerBatch batch);
   net::Task<state::PeersAnswer> list_peers(ShardId shard, state::ListPeers query, Read read = Read::kLocal);
@@ -144,6 +148,12 @@ class Client {
   const BlockList& blocks_;
   ClientOptions options_;
   std::shared_ptr<QuorumLack> lack_;
+  struct SeenTime {
+    Duration replicated;
+    MonotonicTime at;
+  };
+  mutable std::mutex mutex_;
+  std::map<ShardId, SeenTime> seen_times_;  // guarded by mutex_
 };
 
 }  // namespace kraken::metadata

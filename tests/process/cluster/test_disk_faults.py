@@ -20,27 +20,11 @@ from tests.support.harness import (
     wait_until_leaders_rest,
     written_bytes,
 )
+from tests.support.harness.disk_faults import fault_environment, fired, switch
 from tests.support.harness.disks import small_disk
 from tests.support.harness.workload import Writers
 
 RESERVE = 48 << 20
-
-
-def fault_environment(node, shim):
-    node.environment = {"LD_PRELOAD": os.path.abspath(shim), "FAULT_CONTROL": node.folder + ".faults", "FAULT_LOG": node.folder + ".fired"}
-
-
-def switch(node, *faults):
-    """A running process sees them at its next write or sync."""
-    with open(node.folder + ".faults.new", "w", encoding="utf-8") as file:
-        file.write("".join(fault + "\n" for fault in faults))
-    os.rename(node.folder + ".faults.new", node.folder + ".faults")
-
-
-def fired(node):
-    with contextlib.suppress(FileNotFoundError), open(node.folder + ".fired", encoding="utf-8") as file:
-        return file.read()
-    return ""
 
 
 def repair(cluster, *words):
@@ -138,6 +122,28 @@ def test_a_hand_over_on_slow_disks_is_no_outage(kraken, tools):
             assert cluster.nodes[0].status()["summary"]["without_leader"] == []
         resting.result()
         assert leader_changes(cluster.nodes) > 3 * (cluster.shards + 1), "no shard had a second leader"
+
+
+def test_pushes_stop_waiting_for_a_slow_owner_which_gets_each_blob_once(kraken, tools):
+    with Cluster(kraken) as cluster:
+        node, _, slow = cluster.nodes
+        fault_environment(slow, tools.disk_faults)
+        cluster.start()
+        switch(slow, "sync-slow */uploads/* 400")
+        digests = []
+
+        def is_acknowledged_first():
+            digests.append(node.push_blob("team/app", b"layer %d" % len(digests)))
+            return not slow.has_file(digests[-1])
+
+        # A copy takes less than the half second that every owner gets.
+        wait_for(lambda: all(is_acknowledged_first() for _ in range(4)), 60, "pushes are acknowledged without the slow owner")
+        wait_for(lambda: all(map(slow.has_file, digests)), 60, "the slow owner has every blob")
+        assert cluster.run("status", "--exit-when", "redundant").returncode == 0
+        assert slow.metric("kr_blobs_fetched_bytes_total") == 0
+
+        switch(slow)
+        wait_for(lambda: not any(is_acknowledged_first() for _ in range(10)), 60, "pushes wait for that owner again")
 
 
 def test_a_disk_that_stalls_hands_leadership_off_and_writes_go_on(kraken, tools):
@@ -320,10 +326,11 @@ def test_a_blob_whose_sync_failed_is_written_anew(kraken, tools):
         location = node.registry("POST", "/v2/library/x/blobs/uploads/", body=b"").headers["Location"]
         assert node.registry("PATCH", location, body=content).status == 202
         first = os.stat(glob.glob(node.folder + "/uploads/*")[0]).st_ino
-        switch(node, f"sync-fail {node.folder}/uploads/* 1 once")
+        switch(node, f"sync-fail {node.folder}/uploads/* 1 always")
         refused = node.registry("PUT", f"{location}?digest={digest}")
         assert refused.status == 503 and fired(node), refused
         assert not node.has_file(digest)
+        switch(node)
         done = node.registry("PUT", f"{location}?digest={digest}")
         assert done.status == 201, done
         assert os.stat(node.blob_file(digest)).st_ino != first, "the file whose sync had failed was believed"

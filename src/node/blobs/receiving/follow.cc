@@ -1,5 +1,6 @@
 // The copies of a push, sent while its bytes arrive. That takes knowing its owners: by the digest, or because every
 // node owns everything. It is only ever a head start: where it fails, the push sends its file when that is whole.
+// A small blob is sent when it is whole, while its `Arrive` commits.
 
 #include <algorithm>
 
@@ -11,6 +12,9 @@ namespace {
 
 // Each holds a connection to another node for as long as its client takes.
 constexpr std::uint32_t kFollowingMax = 64;
+// With more uploads, a node is busy, and a second request for each copy would gain no time.
+constexpr std::size_t kPreparingUploadsMax = 16;
+constexpr Duration kLockTimeout = std::chrono::seconds(60);
 constexpr Duration kClientPauseMax = std::chrono::seconds(30);
 
 /// How many bytes the session has, once that is `least`, or all that there will be.
@@ -38,14 +42,51 @@ void Uploads::follow(const std::shared_ptr<Session>& session, std::optional<std:
   session->announced = bytes;
   std::vector<std::string> others = owners(digest.value_or(Digest()));
   if (std::erase(others, options_.self) == 0) session->upload->expect_to_pass_on();
-  for (std::string& label : others) {
-    auto follower = std::make_shared<Follower>();
-    follower->label = std::move(label);
-    follower->transfer = new_name();
-    follower->digest = digest;
-    session->followers.push_back(follower);
-    scope().spawn("blobs.follow", run_follower(session, follower));
+  const auto send = session->swarm_namespace ? &Uploads::await_swarm_copy : &Uploads::send_growing;
+  for (std::string& label : others)
+    add_follower(session, std::move(label), digest, std::bind_front(send, this, session));
+}
+
+void Uploads::add_follower(const std::shared_ptr<Session>& session, std::string label, std::optional<Digest> digest,
+                           const Send& send) {
+  auto follower = std::make_shared<Follower>();
+  follower->label = std::move(label);
+  follower->transfer = new_name();
+  follower->digest = digest;
+  session->followers.push_back(follower);
+  scope().spawn("blobs.follow", run_follower(session, follower, send(follower)));
+}
+
+void Uploads::prepare_copies(const std::shared_ptr<Session>& session, const Digest& digest) {
+  const bool is_followed = std::exchange(session->following, true);
+  // A blob that is here already will most likely not be placed.
+  if (active() > kPreparingUploadsMax || store_.has(digest)) return;
+  const auto send = [&](const std::shared_ptr<Follower>& follower) {
+    follower->is_final = true;
+    return peers_.command(follower->label, api::kBetweenNodes.stage({follower->transfer, digest}),
+                          whole_body(*session));
+  };
+  for (std::string& label : owners(digest)) {
+    if (label == options_.self) {
+      scope().spawn("blobs.prepare", prepare_here(session->upload, digest));
+    } else if (!is_followed && session->upload->bytes() < kFollowBytesMin && options_.responds(label)) {
+      add_follower(session, std::move(label), digest, send);
+    }
   }
+}
+
+net::Task<void> Uploads::prepare_here(std::shared_ptr<blob::Upload> upload, Digest digest) {
+  const auto self = retain(this);
+  KR_CO_TRY(const auto guard, co_await locks_.acquire(digest, kLockTimeout));  // which placing it takes too
+  co_return co_await replicas_.prepare(std::move(upload), digest);
+}
+
+Body Uploads::whole_body(const Session& session) {
+  return {.bytes = session.upload->bytes(),
+          .fd = session.upload->fd(),
+          .midstates = midstates_to_send(*session.upload),
+          .is_fetched = session.hints.reserve == blob::Reserve::kHalf,
+          .user = session.hints.user};
 }
 
 void Uploads::copy_through_swarm(const std::shared_ptr<Session>& session, std::string name) {
@@ -82,10 +123,10 @@ net::Task<void> Uploads::send_growing(std::shared_ptr<Session> session, std::sha
   co_return staged;
 }
 
-net::Task<void> Uploads::run_follower(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower) {
+net::Task<void> Uploads::run_follower(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower,
+                                      net::Task<void> sending) {
   const auto self = retain(this);
-  follower->result =
-      co_await (session->swarm_namespace ? await_swarm_copy(session, follower) : send_growing(session, follower));
+  follower->result = co_await std::move(sending);
   follower->ended = true;
   follower->ended_event.notify();
   if (!follower->result) {

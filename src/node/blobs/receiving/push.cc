@@ -20,7 +20,10 @@ constexpr Duration kSilenceCheck = std::chrono::seconds(1);
 
 /// What the placing on several nodes has come to. Shared by the push and its placers, which may outlive it.
 struct Placing {
-  std::mutex mutex;  // all but `changed`
+  const MonotonicTime began = system_clock().monotonic();
+  std::size_t quorum = 0;
+  std::mutex mutex;  // all below but `changed`
+  std::optional<MonotonicTime> enough_at;
   std::vector<metadata::Holder> placed;
   std::map<std::string, Error> errors;  // by label: its last
   std::size_t failures = 0;
@@ -30,17 +33,23 @@ struct Placing {
 
 net::Task<void> run_placer(std::shared_ptr<Uploads> uploads, std::shared_ptr<Placing> placing,
                            std::shared_ptr<Session> session, std::string label, Digest digest) {
+  uploads->laggards.copy_begins(label);
   auto store = co_await uploads->place_on(label, session, digest);
+  const MonotonicTime now = system_clock().monotonic();
+  Laggards::Outcome outcome = Laggards::Outcome::kFailed;
   {
     const std::scoped_lock lock(placing->mutex);
     placing->running.erase(label);
     if (store) {
       placing->placed.push_back({.store = *store, .label = label, .suspect = false});
+      if (placing->placed.size() == placing->quorum) placing->enough_at = now;
+      outcome = Laggards::judge(placing->began, placing->enough_at.value_or(now), now);
     } else {
       ++placing->failures;
       placing->errors.insert_or_assign(label, store.error().within(label));
     }
   }
+  uploads->laggards.copy_ended(label, outcome, placing->began, now);
   placing->changed.notify();
   co_return Result<>();
 }
@@ -172,6 +181,7 @@ net::Task<bool> Uploads::push(std::shared_ptr<Session> session, Digest digest) {
   metainfo.piece_sums = upload->piece_sums(metainfo.piece_length);
   KR_CO_CHECK(metainfo.check());
 
+  prepare_copies(session, digest);
   const metadata::PushId mark = metadata_.new_mark();
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     auto arrived = co_await metadata_.blobs.arrive(digest, mark, session->hints.repository, {.is_kept = session->hints.is_kept,
@@ -249,15 +259,15 @@ net::Task<std::vector<metadata::Holder>> Uploads::place_quorum(std::shared_ptr<S
   const auto lacking = static_cast<std::size_t>(std::count_if(order.begin(), order.begin() + static_cast<std::ptrdiff_t>(owners), std::not_fn(has)));
   std::erase_if(order, has);
   auto placing = std::make_shared<Placing>();
+  placing->quorum = quorum;
   placing->placed = std::move(have);
   Placers placers(retain(this), placing, session, digest, std::move(order));
-  const MonotonicTime began = system_clock().monotonic();
+  const MonotonicTime began = placing->began;
   {
     const std::scoped_lock lock(placing->mutex);
     placers.launch(lacking);
   }
   std::optional<MonotonicTime> again_at;
-  std::optional<MonotonicTime> enough_at;
   for (;;) {
     const std::uint64_t seen = placing->changed.version();
     Duration wait = kSilenceCheck;
@@ -274,10 +284,10 @@ net::Task<std::vector<metadata::Holder>> Uploads::place_quorum(std::shared_ptr<S
       placers.replace_failed(quorum);
       placers.cover_silent(quorum, silent);
       if (placing->placed.size() >= quorum) {
-        if (!enough_at) enough_at = now;
-        const Duration grace = std::max(options_.place_grace, (*enough_at - began) / 2);
-        wait = *enough_at + grace - now;
-        if (std::ranges::includes(silent, placing->running) || wait <= Duration::zero()) co_return placing->placed;
+        const MonotonicTime enough_at = placing->enough_at.value_or(began);
+        wait = enough_at + std::max(options_.place_grace, (enough_at - began) / 2) - now;
+        const auto is_awaited = [&](const std::string& label) { return !silent.contains(label) && !laggards.contains(label); };
+        if (std::ranges::none_of(placing->running, is_awaited) || wait <= Duration::zero()) co_return placing->placed;
       } else if (placing->running.empty() && !placing->placed.empty() && session->hints.origin == UploadHints::Origin::kBackend) {
         co_return placing->placed;  // the backend has it too
       } else if (placing->running.empty() && now - began < options_.place_patience && placers.may_ask_again()) {
@@ -299,19 +309,13 @@ std::shared_ptr<const Midstates> Uploads::midstates_to_send(const blob::Upload& 
 }
 
 net::Task<StoreId> Uploads::place_on(std::string label, std::shared_ptr<Session> session, Digest digest) {
-  std::shared_ptr<blob::Upload> upload = session->upload;
-  if (label == options_.self) {
-    KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
-    KR_CO_CHECK(co_await file_pool_.run([upload] { return upload->place(); }));
-    co_return store_.id();
-  }
+  if (label == options_.self) co_return co_await replicas_.place(session->upload, digest);
   auto placing = place_remotely(label, session, digest);
   if (session->hints.origin == UploadHints::Origin::kPush) co_return co_await std::move(placing);
   co_return co_await resources_.while_responding(label, std::move(placing));  // pulls wait for this
 }
 
 net::Task<StoreId> Uploads::place_remotely(std::string label, std::shared_ptr<Session> session, Digest digest) {
-  const std::shared_ptr<blob::Upload> upload = session->upload;
   for (const auto& follower : session->followers) {
     if (follower->label != label) continue;
     follower->is_needed = true;
@@ -323,15 +327,14 @@ net::Task<StoreId> Uploads::place_remotely(std::string label, std::shared_ptr<Se
     }
     if (!follower->result && follower->result.error().code == Code::kDiskFull && session->hints.origin == UploadHints::Origin::kBackend)
       co_return std::unexpected(follower->result.error());  // it has waited for space once
+    if (!follower->result && follower->is_final.exchange(false)) co_return std::unexpected(follower->result.error());
     if (!follower->result) break;
     auto placed = co_await peers_.call(label, api::kBetweenNodes.place({follower->transfer, digest}), {.user = session->hints.user});
     if (placed) co_return placed;
     follower->is_needed = false;
     break;  // it may have lost the bytes by a restart: once more, from here
   }
-  Body body{.bytes = upload->bytes(), .fd = upload->fd(), .midstates = midstates_to_send(*upload), .is_fetched = session->hints.reserve == blob::Reserve::kHalf};
-  body.user = session->hints.user;
-  co_return co_await peers_.call(label, api::kBetweenNodes.put({digest, new_name()}), std::move(body));
+  co_return co_await peers_.call(label, api::kBetweenNodes.put({digest, new_name()}), whole_body(*session));
 }
 
 }  // namespace kraken::blobs

@@ -8,6 +8,7 @@
 
 #include "src/base/shares.h"
 #include "src/net/event.h"
+#include "src/node/blobs/receiving/laggards.h"
 #include "src/node/blobs/upkeep/replicas.h"
 
 namespace kraken::blobs {
@@ -15,7 +16,7 @@ namespace kraken::blobs {
 /// Readers give up on a push that sends nothing for so long.
 inline constexpr Duration kPusherSilenceMax = std::chrono::seconds(30);
 
-/// Sends a session's bytes to one other owner while they arrive.
+/// Sends a session's bytes to one other owner while they arrive, or while `Arrive` commits.
 struct Follower {
   std::string label;
   std::string transfer;  // its name there
@@ -24,6 +25,7 @@ struct Follower {
   std::atomic<bool> ended{false};
   Result<> result;                     // read once ended
   std::atomic<bool> is_needed{false};  // the push places what it sent, or will
+  std::atomic<bool> is_final{false};   // it sends the whole file, so sending that again would fail alike
 };
 
 struct Session {
@@ -37,7 +39,7 @@ struct Session {
   std::atomic<bool> complete{false};      // no more bytes come, and they are what the digest says
   std::atomic<bool> is_as_hinted{false};  // once complete: a client may commit something else than it announced
   std::atomic<bool> abandoned{false};
-  std::vector<std::shared_ptr<Follower>> followers;  // set by the first append
+  std::vector<std::shared_ptr<Follower>> followers;  // set by the first append, or the first commit
   bool following = false;
   std::optional<std::uint64_t> announced;      // its length at least, as known when the followers began
   std::optional<std::string> swarm_namespace;  // set: the followers take their copies from the swarm
@@ -146,6 +148,8 @@ class Uploads : public Component {
   std::size_t active() const;
   void clear();
 
+  Laggards laggards;
+
  private:
   friend class Lease;
   /// What a request's body ends: its commit of this digest, where that is known yet.
@@ -171,7 +175,16 @@ class Uploads : public Component {
   void follow(const std::shared_ptr<Session>& session, std::optional<std::uint64_t> bytes);
   net::Task<void> send_growing(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower);
   net::Task<void> await_swarm_copy(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower);
-  net::Task<void> run_follower(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower);
+  /// Lets the owners of a finished upload sync it while its `Arrive` commits.
+  void prepare_copies(const std::shared_ptr<Session>& session, const Digest& digest);
+  net::Task<void> prepare_here(std::shared_ptr<blob::Upload> upload, Digest digest);
+  using Send = std::function<net::Task<void>(std::shared_ptr<Follower>)>;
+  void add_follower(const std::shared_ptr<Session>& session, std::string label, std::optional<Digest> digest,
+                    const Send& send);
+  net::Task<void> run_follower(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower,
+                               net::Task<void> sending);
+  /// Of a finished upload. The session must outlive the request.
+  static Body whole_body(const Session& session);
 
   net::Task<StoreId> place_remotely(std::string label, std::shared_ptr<Session> session, Digest digest);
   /// The SHA-256 of an upload that is to be committed by this name. All nodes know it by both from then on.

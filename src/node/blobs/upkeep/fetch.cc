@@ -7,14 +7,44 @@
 #include "src/node/blobs/receiving/spans.h"
 #include "src/node/metadata/worth.h"
 #include "src/net/deadline.h"
+#include "src/net/parallel.h"
 
 namespace kraken::blobs {
 namespace {
 
 constexpr int kAttempts = 6;
 constexpr Duration kLockTimeout = std::chrono::seconds(60);
+constexpr Duration kLateCopyWait = std::chrono::seconds(2);
 
 }  // namespace
+
+Replicas::Receiving::Receiving(Replicas& replicas, const Digest& digest) : replicas_(replicas), digest_(digest) {
+  const std::scoped_lock lock(replicas_.mutex_);
+  replicas_.receiving_.insert(digest_);
+}
+
+Replicas::Receiving::~Receiving() {
+  {
+    const std::scoped_lock lock(replicas_.mutex_);
+    replicas_.receiving_.erase(replicas_.receiving_.find(digest_));
+  }
+  replicas_.received_.notify();
+}
+
+net::Task<void> Replicas::await_push(Digest digest) {
+  const auto is_coming = [&] {
+    const std::scoped_lock lock(mutex_);
+    return receiving_.contains(digest) ||
+           std::ranges::any_of(staged_, [&](const auto& entry) { return entry.second->digest == digest; });
+  };
+  for (const MonotonicTime until = system_clock().monotonic() + kLateCopyWait;;) {
+    const std::uint64_t seen = received_.version();
+    const Duration left = until - system_clock().monotonic();
+    if (left <= Duration::zero() || !is_coming()) co_return Result<>();
+    const auto waited = co_await received_.wait(seen, left);
+    if (!waited && waited.error().code == Code::kCancelled) co_return waited;
+  }
+}
 
 net::Task<void> Replicas::ensure_local(Digest digest) {
   Runs::Work fetch = [self = retain(this), digest](const std::shared_ptr<Run>&) { return self->ensure_local_now(digest); };
@@ -32,6 +62,7 @@ net::Task<void> Replicas::check_local(Digest digest) {
 }
 
 net::Task<void> Replicas::ensure_local_now(Digest digest) {
+  KR_CO_CHECK(co_await await_push(digest));
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     KR_CO_TRY(auto found, co_await metadata_.blobs.get(digest));
     if (!found.readable()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
@@ -152,6 +183,8 @@ net::Task<void> Replicas::stage_here(std::string transfer, std::optional<Digest>
       staged_.erase(oldest);
     }
   }
+  std::optional<Receiving> receiving;
+  if (digest) receiving.emplace(*this, *digest);
   auto staged = std::make_shared<Staged>();
   staged->digest = digest;
   KR_CO_TRY(staged->upload, co_await disk_.create_upload(transfer, bytes.value_or(announced), reserve));
@@ -161,6 +194,7 @@ net::Task<void> Replicas::stage_here(std::string transfer, std::optional<Digest>
   KR_CO_CHECK(co_await ingest(ingest_into(staged->upload, nullptr), bytes, std::move(body)));
   staged->upload->claim().trim();
   if (digest) KR_CO_CHECK(co_await ingest_pool_.run([staged] { return staged->upload->finish(*staged->digest); }));
+  if (digest && !store_.has(*digest)) KR_CO_CHECK(co_await prepare(staged->upload, *digest));
   staged->touched = system_clock().monotonic();
   const std::scoped_lock lock(mutex_);
   staged_[transfer] = staged;
@@ -172,7 +206,26 @@ void Replicas::stage(std::string transfer, std::shared_ptr<blob::Upload> upload)
   staged_[std::move(transfer)] = std::make_shared<Staged>(std::nullopt, std::move(upload), system_clock().monotonic());
 }
 
+net::Task<void> Replicas::prepare(std::shared_ptr<blob::Upload> upload, Digest digest) {
+  const Receiving receiving(*this, digest);
+  const MonotonicTime began = system_clock().monotonic();
+  std::vector<net::Task<void>> syncs;
+  syncs.push_back(file_pool_.run([upload] { return upload->sync(); }));
+  syncs.push_back(file_pool_.run([this, digest] { return store_.make_folder_of(digest); }));
+  for (const Result<>& synced : co_await net::parallel(std::move(syncs), 2)) KR_CO_CHECK(synced);
+  disk_.note_push(began);
+  co_return Result<>();
+}
+
+net::Task<StoreId> Replicas::place(std::shared_ptr<blob::Upload> upload, Digest digest) {
+  const Receiving receiving(*this, digest);
+  KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
+  KR_CO_CHECK(co_await file_pool_.run([upload] { return upload->place(); }));
+  co_return store_.id();
+}
+
 net::Task<StoreId> Replicas::place_here(std::string transfer, Digest digest) {
+  const Receiving receiving(*this, digest);
   std::shared_ptr<Staged> staged;
   {
     const std::scoped_lock lock(mutex_);
@@ -190,10 +243,9 @@ net::Task<StoreId> Replicas::place_here(std::string transfer, Digest digest) {
   }
   const MonotonicTime began = system_clock().monotonic();
   if (!staged->digest) KR_CO_CHECK(co_await ingest_pool_.run([staged, digest] { return staged->upload->finish(digest); }));
-  KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
-  KR_CO_CHECK(co_await file_pool_.run([staged] { return staged->upload->place(); }));
+  KR_CO_TRY(const StoreId store, co_await place(staged->upload, digest));
   disk_.note_push(began);
-  co_return store_.id();
+  co_return store;
 }
 
 net::Task<std::vector<metadata::Holder>> Replicas::who_has(Digest digest, std::vector<metadata::Holder> holders) {

@@ -3,7 +3,9 @@
 // Threads: any loop.
 
 #include <map>
+#include <set>
 
+#include "src/net/event.h"
 #include "src/node/blobs/upkeep/disk.h"
 
 namespace kraken::blobs {
@@ -39,6 +41,11 @@ class Replicas : public Component {
                              blob::Reserve reserve = blob::Reserve::kKept, std::uint64_t announced = 0);
   /// Bytes that this node got by itself. `place_here` checks their digest.
   void stage(std::string transfer, std::shared_ptr<blob::Upload> upload);
+  /// Syncs a finished upload and its future directory at the same time, which leaves `place` one sync. It needs no
+  /// `Arrive`. REQUIRES: nobody places the upload meanwhile.
+  net::Task<void> prepare(std::shared_ptr<blob::Upload> upload, Digest digest);
+  /// REQUIRES: the digest's `Arrive` is acknowledged.
+  net::Task<StoreId> place(std::shared_ptr<blob::Upload> upload, Digest digest);
   net::Task<StoreId> place_here(std::string transfer, Digest digest);
   void discard(const std::string& transfer);
   void discard_older_than(MonotonicTime limit);
@@ -55,6 +62,21 @@ class Replicas : public Component {
   net::Task<void> replace_corrupt(Digest digest, std::function<bool()> is_same_file);
 
  private:
+  /// While it lives, a push is storing its copy of the blob on this node.
+  class Receiving {
+   public:
+    Receiving(Replicas& replicas, const Digest& digest);
+    ~Receiving();
+    Receiving(const Receiving&) = delete;
+    Receiving& operator=(const Receiving&) = delete;
+
+   private:
+    Replicas& replicas_;
+    const Digest digest_;
+  };
+
+  /// A push does not wait for a slow owner, so the task that completes its copies may come before this node's file.
+  net::Task<void> await_push(Digest digest);
   net::Task<void> ensure_local_now(Digest digest);
   net::Task<std::shared_ptr<blob::Upload>> download(Digest digest, metadata::BlobRow row);
   net::Task<void> repair(Digest digest);
@@ -67,6 +89,8 @@ class Replicas : public Component {
   const Recovery recovery_;
   std::mutex mutex_;
   std::map<std::string, std::shared_ptr<Staged>> staged_;  // guarded by mutex_
+  std::multiset<Digest> receiving_;                        // the same
+  net::Event received_;
 };
 
 }  // namespace kraken::blobs

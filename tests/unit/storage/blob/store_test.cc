@@ -224,6 +224,26 @@ TEST_F(StoreTest, AfterAFailedSyncTheBytesAreWrittenAnew) {
   }
 }
 
+TEST_F(StoreTest, AnUploadThatWasSyncedAheadNeedsOneMoreSync) {
+  const Digest digest = Digest::of("ahead");
+  auto upload = store_->create_upload("a", 0).value();
+  ASSERT_TRUE(upload->append("ahead"));
+  ASSERT_TRUE(upload->finish(digest));
+  fails_in = 1;
+  ASSERT_FALSE(upload->sync());
+  ASSERT_TRUE(upload->sync());
+  ASSERT_TRUE(store_->make_folder_of(digest));
+  EXPECT_FALSE(store_->has(digest));
+  fails_in = 3;
+  ASSERT_TRUE(upload->place());
+  EXPECT_EQ(fails_in.exchange(0), 2);
+  struct stat failed {};
+  struct stat placed {};
+  ASSERT_EQ(::fstat(upload->fd(), &failed), 0);
+  ASSERT_EQ(::stat(store_->path_of(digest).c_str(), &placed), 0);
+  EXPECT_NE(failed.st_ino, placed.st_ino) << "the file whose sync failed was believed";
+}
+
 TEST_F(StoreTest, AWrongDigestIsRefusedAndLeavesNothing) {
   auto upload = store_->create_upload("a", 0);
   ASSERT_TRUE(upload);

@@ -8,6 +8,7 @@
 
 #include "src/base/rng.h"
 #include "src/node/catalog/catalog.h"
+#include "src/node/catalog/manifest_push.h"
 #include "src/node/metadata/ref_sweeper.h"
 #include "tests/unit/src/node/metadata/fake_port.h"
 
@@ -106,6 +107,21 @@ TEST_F(MetadataClient, ABlobThatWasPushedIsFoundWithItsMetainfo) {
   EXPECT_EQ(run(client.blobs.get_metainfo(digest(1))).value(), metainfo(digest(1)));
   EXPECT_FALSE(run(client.blobs.get(digest(2))).value().row);
   EXPECT_EQ(run(client.blobs.get_metainfo(digest(2))).error().code, Code::kNotFound);
+}
+
+TEST_F(MetadataClient, ANewManifestIsStoredThoughTheRecentTimeHasBecomeTooOld) {
+  Client dated{port, port.shards(), port.blocks, {.clock = &system_clock()}};
+  catalog::Catalog own{dated};
+  const ShardId shard = dated.shards().of(app());
+  push_blobs();
+  EXPECT_FALSE(dated.recent_time(shard));
+  const Duration seen = run(dated.tick(shard)).value();
+  port.advance(2h);
+  EXPECT_EQ(dated.recent_time(shard), seen);
+  catalog::ManifestPush push = image();
+  push.is_new = true;
+  EXPECT_EQ(run(catalog::push_manifest(own, push)).value().what, catalog::Written::What::kStored);
+  EXPECT_GE(dated.recent_time(shard), seen + 2h);
 }
 
 TEST_F(MetadataClient, TheLoserOfAMetainfoRaceTakesTheWinners) {
