@@ -114,11 +114,10 @@ net::Task<void> Retention::execute(jobs::Run& run, ShardId shard, bool is_schedu
   Throttle::Step step = throttle_.begin_step();
   if (catch_up_) KR_CO_CHECK(co_await catch_up_());
   const auto rules = rules_();
-  KR_CO_TRY(RetentionPlan found,
-            co_await plan_by(is_scheduled ? rules->reviewed_at(system_clock().wall()) : *rules, shard));
   const bool is_for_all = is_scheduled || run.record.subject.empty();
   KR_CO_TRY(const auto pattern, RepositoryPattern::parse(is_for_all ? "**" : run.record.subject));
-  std::erase_if(found.going, [&](const Going& going) { return !pattern.matches(going.repository); });
+  KR_CO_TRY(RetentionPlan found,
+            co_await plan_by(is_scheduled ? rules->reviewed_at(system_clock().wall()) : *rules, shard, pattern));
   if (!is_scheduled) found.held.clear();
   if (found.more) ++run.record.counts["unfinished_shards"];
   if (!found.held.empty()) run.record.counts["held_repositories"] += found.held.size();
@@ -162,12 +161,18 @@ net::Task<void> Retention::remove_all(jobs::Run& run, std::span<const Going> som
   co_return Result<>();
 }
 
-net::Task<RetentionPlan> Retention::plan_by(RetentionRules rules, ShardId shard) const {
-  RetentionPlan plan;
+net::Task<Now> Retention::now_of(Planned& planned) const {
+  if (planned.now) co_return *planned.now;
   // A quiet shard's time stands still.
-  KR_CO_TRY(const Duration time, co_await metadata_.tick(shard));
-  const Now now{.shard = time, .unix_ms = metadata_.here().time_ms};
-  KR_CO_CHECK(co_await plan_untagged(rules, shard, now, plan));
+  KR_CO_TRY(const Duration time, co_await metadata_.tick(planned.shard));
+  co_return planned.now.emplace(Now{.shard = time, .unix_ms = metadata_.here().time_ms});
+}
+
+net::Task<RetentionPlan> Retention::plan_by(RetentionRules rules, ShardId shard,
+                                            std::optional<RepositoryPattern> only) const {
+  RetentionPlan plan;
+  Planned planned{.shard = shard, .only = std::move(only)};
+  KR_CO_CHECK(co_await plan_untagged(rules, planned, plan));
   Duration noted_for{};
   if (rules.looks_at_pulls()) {
     KR_CO_TRY(noted_for, co_await pulls_noted_for(metadata_));
@@ -176,30 +181,32 @@ net::Task<RetentionPlan> Retention::plan_by(RetentionRules rules, ShardId shard)
   for (metadata::Pages pages(metadata_, shard, all, Read::kLinearizable); pages.has_next();) {
     KR_CO_TRY(const auto page, co_await pages.next());
     for (const Repository& repository : page.repositories) {
+      if (!planned.has(repository) || !(rules.untagged(repository) || rules.looks_at_tags(repository))) continue;
+      KR_CO_TRY(const Now now, co_await now_of(planned));
       if (rules.looks_at_tags(repository)) KR_CO_CHECK(co_await plan_tags(rules, repository, noted_for, now, plan));
-      if (rules.untagged(repository) || rules.looks_at_tags(repository))
-        KR_CO_CHECK(co_await plan_orphans(repository, now, plan));
+      KR_CO_CHECK(co_await plan_orphans(repository, now, plan));
     }
   }
   if (plan.going.size() > kGoingMax) plan.going.resize(kGoingMax);
   co_return plan;
 }
 
-net::Task<void> Retention::plan_untagged(const RetentionRules& rules, ShardId shard, Now now,
-                                         RetentionPlan& plan) const {
+net::Task<void> Retention::plan_untagged(const RetentionRules& rules, Planned& planned, RetentionPlan& plan) const {
+  const ShardId shard = planned.shard;
   for (std::optional<metadata::state::NamedManifest> after;;) {
     // One seek for each repository without a rule.
     KR_CO_TRY(const auto next,
               co_await metadata::ask(metadata_, shard, metadata::state::ListUntagged{after, 1}, Read::kLinearizable));
     if (!next.last) co_return Result<>{};
-    if (!rules.untagged(next.last->repository)) {
+    if (!planned.has(next.last->repository) || !rules.untagged(next.last->repository)) {
       after = {next.last->repository, Digest::from_hex(std::string(64, 'f')).value()};
       continue;
     }
+    KR_CO_TRY(const Now now, co_await now_of(planned));
     KR_CO_TRY(auto page, co_await list_untagged(metadata_, shard, after));
     for (const auto& one : page.manifests) {
       const auto stays_for = rules.untagged(one.repository);
-      if (!stays_for || one.is_attached) continue;
+      if (!stays_for || one.is_attached || !planned.has(one.repository)) continue;
       KR_CO_TRY(const auto found, co_await metadata_.manifests.get(one.repository, one.manifest));
       const auto age = found.row ? now.age(found.row->time, found.row->provenance) : std::nullopt;
       if (!age || *age < *stays_for) continue;

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "src/core/repository_pattern.h"
 #include "src/node/catalog/catalog.h"
 #include "src/node/metadata/client.h"
 #include "src/node/policy/latest.h"
@@ -66,7 +67,7 @@ class Retention {
   net::Task<void> run_scheduled(jobs::Run& run, metadata::ShardId shard) const;
 
   /// What goes of a shard now. Nothing that becomes free by the plan itself: that is the next one's.
-  net::Task<RetentionPlan> plan(metadata::ShardId shard) const { return plan_by(*rules_(), shard); }
+  net::Task<RetentionPlan> plan(metadata::ShardId shard) const { return plan_by(*rules_(), shard, std::nullopt); }
   /// Whether it went. What was pushed or named since the plan stays.
   net::Task<bool> remove(const Going& going) const;
 
@@ -74,9 +75,17 @@ class Retention {
   net::Task<void> execute(jobs::Run& run, metadata::ShardId shard, bool is_scheduled) const;
   /// Removes these together, so that their log entries share syncs, and reports those that went.
   net::Task<void> remove_all(jobs::Run& run, std::span<const Going> some) const;
-  net::Task<RetentionPlan> plan_by(RetentionRules rules, metadata::ShardId shard) const;
-  net::Task<void> plan_untagged(const RetentionRules& rules, metadata::ShardId shard, Now now,
-                                RetentionPlan& plan) const;
+  /// What a plan covers.
+  struct Planned {
+    metadata::ShardId shard;
+    std::optional<RepositoryPattern> only;
+    std::optional<Now> now = std::nullopt;  // once a rule has applied
+    bool has(const Repository& repository) const { return !only || only->matches(repository); }
+  };
+  net::Task<Now> now_of(Planned& planned) const;
+  net::Task<RetentionPlan> plan_by(RetentionRules rules, metadata::ShardId shard,
+                                   std::optional<RepositoryPattern> only) const;
+  net::Task<void> plan_untagged(const RetentionRules& rules, Planned& planned, RetentionPlan& plan) const;
   /// Signature tags whose image was deleted.
   net::Task<void> plan_orphans(Repository repository, Now now, RetentionPlan& plan) const;
   net::Task<void> plan_tags(const RetentionRules& rules, Repository repository, Duration pulls_noted_for, Now now,
