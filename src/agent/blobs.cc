@@ -203,8 +203,7 @@ net::Task<registry::ManifestContent> Blobs::content_of(Repository repository, Ta
   auto manifest = Manifest::parse(*body, "");
   if (!manifest) co_return fail(Code::kNotFound, "{} is not a manifest: {}", digest.str(), manifest.error().detail);
   const bool has_node = !found.stale || !found.stale->remembered;  // a merely busy one also calls its tags stale
-  const bool has_many =
-      manifest->references.size() > ImageLookup::kBatchBlobsMax;  // an earlier pull may have taken only some
+  const bool has_many = ImageLookup::is_divided(*manifest);        // an earlier pull may have taken only some
   if ((is_new || has_many) && has_node && providers_.goes_direct())
     images_.begin(repository.str(), digest, *manifest, direct_max_);
   if (tagged && (!found.stale || found.stale->is_backends)) names_.confirm(repository, digest);

@@ -14,6 +14,8 @@ constexpr std::size_t kAheadLayersMax = 16;
 constexpr std::uint64_t kAheadBytesMax = 32 << 20;
 constexpr std::uint64_t kAheadPartsOfCache = 10;
 
+bool is_unpacked(const Descriptor& blob) { return blob.media_type.contains("tar"); }
+
 /// Reports once whether its client reads the whole blob.
 class Observed final : public content::Wrapper {
  public:
@@ -49,22 +51,30 @@ class Observed final : public content::Wrapper {
 
 }  // namespace
 
+bool ImageLookup::is_divided(const Manifest& manifest) {
+  constexpr std::size_t kFewFilesMax = 20;
+  const auto& blobs = manifest.references;
+  const auto is_small = [](const Descriptor& blob) { return blob.size <= kBundledBlobBytesMax; };
+  return blobs.size() > kBatchBlobsMax || (std::ranges::none_of(blobs, is_unpacked) &&
+                                           std::cmp_greater(std::ranges::count_if(blobs, is_small), kFewFilesMax));
+}
+
 void ImageLookup::begin(std::string ns, const Digest& digest, const Manifest& manifest, std::uint64_t content_max) {
   if (manifest.is_index) return;  // a host wants only one of its images
-  const bool is_divided = manifest.references.size() > kBatchBlobsMax;
+  const bool divides = is_divided(manifest);
   Image image;
   BatchPtr lookup;
   BatchPtr content;
   for (const Descriptor& blob : manifest.references) {
     const bool is_here = storage_.cached_bytes(blob.digest) || storage_.has_part(blob.digest);
     if (blob.sha512 || is_here || batch_with(ns, blob.digest)) continue;
-    const bool is_content = is_divided && blob.size <= std::min(content_max, kBundledBlobBytesMax);
+    const bool is_content = divides && blob.size <= std::min(content_max, kBundledBlobBytesMax);
     BatchPtr& batch = is_content ? content : lookup;
     if (!batch || batch->digests.size() == kBatchBlobsMax || (is_content && batch->bytes + blob.size > kBundleBytesMax))
       batch = std::make_shared<Batch>(ns, digest, content_max, is_content);
     batch->digests.push_back(blob.digest);
     batch->bytes += blob.size;
-    if (!is_divided && blob.media_type.contains("tar")) {
+    if (!divides && is_unpacked(blob)) {
       batch->unpacked.push_back(blob.digest);
       batch->cold.emplace(blob.digest, blob.size);  // until the lookup finds it
     }
@@ -72,7 +82,7 @@ void ImageLookup::begin(std::string ns, const Digest& digest, const Manifest& ma
     image.emplace(blob.digest, batch);
   }
   if (image.empty()) return;
-  if (!is_divided) start(lookup);
+  if (!divides) start(lookup);
   const std::scoped_lock lock(mutex_);
   if (images_.size() == kImagesMax) images_.pop_back();
   images_.push_front(std::move(image));

@@ -4,7 +4,7 @@
 // But once a client requests a whole layer, some later ones that the nodes lack are started, to hide the upstream's
 // latency.
 //
-// A manifest with more blobs, such as a directory's, is divided into batches. Each is requested when a client first
+// A manifest with many blobs, such as a directory's, is divided into batches. Each is requested when a client first
 // needs one of its blobs, and a batch of small blobs brings their content. Threads: any loop.
 
 #include <deque>
@@ -30,6 +30,8 @@ class ImageLookup {
               net::Scope& scope)
       : storage_(storage), cluster_(cluster), neighbours_(neighbours), small_(small), names_(names), scope_(scope) {}
 
+  /// Whether the manifest has too many blobs for one request, or many small files.
+  static bool is_divided(const Manifest& manifest);
   /// Content, of blobs up to `content_max` bytes, goes to SmallBlobs. Larger ones are announced.
   void begin(std::string ns, const Digest& digest, const Manifest& manifest, std::uint64_t content_max);
   /// Waits for a recent lookup that covers the blob. Returns its metainfo only once, so that a retry asks the nodes.

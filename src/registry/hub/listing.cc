@@ -7,6 +7,31 @@
 #include "src/registry/hub/names.h"
 
 namespace kraken::hub {
+namespace {
+
+constexpr std::string_view kGroupPrefix = "small";
+constexpr std::size_t kGroupLines = 128;
+constexpr std::uint64_t kGroupedBytesMax = 64 << 10;
+
+}  // namespace
+
+std::string group_around(std::size_t index) { return fmt::format("{}{}", kGroupPrefix, index / kGroupLines); }
+
+bool is_grouped(const artifact::File& file) { return !file.git_hash.empty() && file.bytes <= kGroupedBytesMax; }
+
+std::vector<artifact::File> files_of_part(const artifact::Files& listing, std::string_view name) {
+  const bool is_group = name.starts_with(kGroupPrefix);
+  const auto number = parse_number<std::size_t>(name.substr(is_group ? kGroupPrefix.size() : 0));
+  if (!number || *number >= listing.files.size()) return {};
+  if (!is_group)
+    return std::to_string(*number) == name ? std::vector{listing.files[*number]} : std::vector<artifact::File>();
+  const std::size_t first = *number * kGroupLines;
+  if (first >= listing.files.size() || group_around(first) != name) return {};
+  std::vector<artifact::File> files;
+  const auto lines = std::span(listing.files).subspan(first, std::min(kGroupLines, listing.files.size() - first));
+  std::ranges::copy_if(lines, std::back_inserter(files), is_grouped);
+  return files;
+}
 
 Result<std::string> format_listing(std::vector<artifact::File> files) {
   std::ranges::sort(files, {}, &artifact::File::path);

@@ -11,10 +11,20 @@ namespace kraken::hub {
 inline constexpr std::size_t kListingBytesMax = 64 << 20;
 inline constexpr std::size_t kListedFilesMax = 500'000;
 
+/// A client's request for one file may cause so many downloads from the hub.
+inline constexpr std::size_t kFetchesPerRequest = 20;
+
 using FilesPtr = std::shared_ptr<const artifact::Files>;
 
 Result<std::string> format_listing(std::vector<artifact::File> files);
 Result<std::vector<artifact::File>> parse_listing(std::string_view text);
+
+/// The name of the part that has the small files near this line of a listing.
+std::string group_around(std::size_t index);
+/// Whether a file is one of those.
+bool is_grouped(const artifact::File& file);
+/// The files of a part: a group, or one file by its index. Empty if the listing has no such part.
+std::vector<artifact::File> files_of_part(const artifact::Files& listing, std::string_view name);
 
 /// Keeps the last few in memory.
 class Listings {

@@ -24,7 +24,7 @@ bool is_commit(std::string_view text);
 /// kernels apply to it.
 inline constexpr const char* kOverview = "overview";
 
-/// A large revision is imported in parts: its listing, and each file by its index in that.
+/// A large revision is imported in parts: its listing, each file by its index in that, and groups (listing.h).
 struct Part {
   static constexpr const char* kListing = "list";
   TagName revision;

@@ -13,7 +13,7 @@ struct Revision {
   Digest manifest;
   std::string commit;  // by which clients ask for it again
   std::shared_ptr<const artifact::Files> content;
-  bool is_listing = false;  // each file has a manifest of its own
+  bool is_listing = false;  // the files have other manifests
   auto owned() const { return std::tie(commit, content); }
 };
 

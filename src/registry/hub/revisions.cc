@@ -1,5 +1,6 @@
 #include "src/registry/hub/revisions.h"
 
+#include "src/net/deadline.h"
 #include "src/registry/hub/names.h"
 
 namespace kraken::hub {
@@ -11,6 +12,8 @@ constexpr Duration kCommitTtl = 30s;
 constexpr Duration kSharedFor = 1s;
 constexpr Duration kPollTtl = 1min;
 constexpr std::size_t kCommitDigits = 40;
+constexpr Duration kDemandTtl = 1min;
+constexpr Duration kGroupWait = 3s;  // Clients give a file's headers ten seconds.
 constexpr Duration kImportWaitMax = 10min;
 
 std::string cache_key(const Repository& repository, const std::string& revision) {
@@ -21,7 +24,10 @@ std::string cache_key(const Repository& repository, const std::string& revision)
 
 net::Task<Revisions::Found> Revisions::find(const content::Permit& permit, Request request, std::string file_request) {
   const std::string key = cache_key(request.repository, request.revision);
-  if (auto known = by_commit_.find(key, system_clock().wall())) co_return Found{.revision = *std::move(known)};
+  if (auto known = by_commit_.find(key, system_clock().wall())) {
+    Found cached{.revision = *std::move(known)};
+    if (auto found = co_await expand(permit, std::move(cached))) co_return found;  // A listing may have been dropped.
+  }
   if (const auto last = by_branch_.find(key, system_clock().wall()); last && begins_sharing(*last, file_request))
     co_return last->found;
   Result<Found> found = Found{ImportState::kNoRevision};
@@ -50,10 +56,49 @@ bool Revisions::begins_sharing(const Lookup& lookup, const std::string& file_req
 net::Task<Revisions::Found> Revisions::find_file(const content::Permit& permit, Request request,
                                                  const Revision& listing, const artifact::File& file) {
   const TagName commit = tag_of(listing.commit).value();
-  KR_CO_TRY(const TagName tag, tag_of_part({commit, std::to_string(&file - listing.content->files.data())}));
-  KR_CO_TRY(const Found found, co_await find_tag(permit, request, tag));
-  if (found.revision && found.revision->content->find(file.path) == nullptr)
-    co_return fail(Code::kCorrupt, "the tag {} does not have {}", tag.str(), file.path);
+  const auto index = static_cast<std::size_t>(&file - listing.content->files.data());
+  KR_CO_TRY(const TagName own, tag_of_part({commit, std::to_string(index)}));
+  KR_CO_TRY(const TagName group, tag_of_part({commit, group_around(index)}));
+  const auto has_file = [&file](const Revision& part) { return part.content->find(file.path) != nullptr; };
+  for (const TagName& tag : {group, own}) {
+    auto known = by_part_.find(cache_key(request.repository, tag.str()), system_clock().wall());
+    if (known && has_file(**known)) co_return Found{.revision = *std::move(known)};
+  }
+  if (is_grouped(file)) {
+    const std::size_t files = files_of_part(*listing.content, group_around(index)).size();
+    KR_CO_TRY(auto found, co_await find_group(permit, request, group, files));
+    if (found && has_file(*found->revision)) co_return *std::move(found);
+  }
+  KR_CO_TRY(const Found found, co_await find_tag(permit, request, own));
+  if (found.revision && !has_file(*found.revision))
+    co_return fail(Code::kCorrupt, "the tag {} does not have {}", own.str(), file.path);
+  co_return found;
+}
+
+net::Task<std::optional<Revisions::Found>> Revisions::find_group(const content::Permit& permit, Request request,
+                                                                 TagName tag, std::size_t files) {
+  const std::string key = cache_key(request.repository, tag.str());
+  Demand demand = demands_.find(key, system_clock().wall()).value_or(Demand());
+  const auto note = [&] { demands_.add(key, demand, system_clock().wall() + kDemandTtl, system_clock().wall()); };
+  if (demand.has_failed) co_return std::nullopt;
+  ++demand.files;
+  note();
+  if (demand.files * kFetchesPerRequest < files) co_return std::nullopt;
+  auto found = co_await net::with_deadline(kGroupWait, find_tag(permit, std::move(request), std::move(tag)));
+  if (found && found->revision) co_return *std::move(found);
+  if (!found && found.error().code == Code::kCancelled) co_return std::unexpected(found.error());
+  // An import that is only slow goes on, and the nodes then name the group for each of its files.
+  demand.has_failed = true;
+  note();
+  co_return std::nullopt;
+}
+
+net::Task<Revisions::Found> Revisions::expand(const content::Permit& permit, Found found) {
+  if (!found.revision->is_listing) co_return found;
+  const auto expanded = std::make_shared<Revision>(*found.revision);
+  const auto read_blob = [&](Digest blob) { return store_.read(permit, blob, kListingBytesMax); };
+  KR_CO_TRY(expanded->content, co_await listings_.expand(*found.revision->content, read_blob));
+  found.revision = expanded;
   co_return found;
 }
 
@@ -110,13 +155,18 @@ net::Task<Revisions::Found> Revisions::read(const content::Permit& permit, Reque
       std::make_shared<Revision>(manifest.digest, commit, std::make_shared<artifact::Files>(std::move(parsed)));
   const auto* const tag = std::get_if<TagName>(&reference);
   const std::string part = tag == nullptr || !is_commit(commit) ? "" : part_of(*tag).name;
-  if (part == Part::kListing) {
-    const auto read_blob = [&](Digest blob) { return store_.read(permit, blob, kListingBytesMax); };
-    KR_CO_TRY(revision->content, co_await listings_.expand(*revision->content, read_blob));
-    revision->is_listing = true;
-  }
+  revision->is_listing = part == Part::kListing;
   Found found{.revision = revision, .stale = manifest.stale, .is_mirrored = manifest.tag.is_mirrored};
-  if (!part.empty()) co_return found;
+  const WallTime now = system_clock().wall();
+  if (revision->is_listing) {
+    const std::string key = cache_key(repository, commit);
+    if (found.is_mirrored && !by_commit_.find(key, now)) by_commit_.add(key, revision, now + kCommitTtl, now);
+    co_return co_await expand(permit, std::move(found));
+  }
+  if (!part.empty()) {
+    by_part_.add(cache_key(repository, tag->str()), revision, now + kCommitTtl, now);
+    co_return found;
+  }
 
   // Clients ask for the commit next, so it must lead to this manifest. In a copy of an import it may not.
   bool is_tagged = tag != nullptr && is_commit(commit);
@@ -133,7 +183,6 @@ net::Task<Revisions::Found> Revisions::read(const content::Permit& permit, Reque
     revision->commit = manifest.digest.hex().substr(0, may_abbreviate ? kCommitDigits : std::string::npos);
   if (!is_tagged && may_abbreviate && tag != nullptr)
     remember({repository, tag_of(revision->commit).value()}, manifest.digest.str());
-  const WallTime now = system_clock().wall();
   by_commit_.add(cache_key(repository, revision->commit), revision, now + kCommitTtl, now);
   co_return found;
 }

@@ -28,7 +28,7 @@ class Revisions {
   /// requests for files share the lookup of the last second, until one is repeated, which begins another download.
   /// `file_request` tells them apart, and is empty for other requests.
   net::Task<Found> find(const content::Permit& permit, Request request, std::string file_request);
-  /// The revision that has just this file of a listing.
+  /// The part that has this file of a listing.
   net::Task<Found> find_file(const content::Permit& permit, Request request, const Revision& listing,
                              const artifact::File& file);
 
@@ -45,6 +45,17 @@ class Revisions {
     auto owned() const { return std::tie(found.revision); }
   };
 
+  /// What clients have asked of a group that is not imported.
+  struct Demand {
+    std::size_t files = 0;
+    bool has_failed = false;
+  };
+
+  /// Has a group imported once clients have asked for enough of its files. None: this file is imported by itself.
+  net::Task<std::optional<Found>> find_group(const content::Permit& permit, Request request, TagName tag,
+                                             std::size_t files);
+  /// Replaces the one file of a listing's manifest by those that it lists.
+  net::Task<Found> expand(const content::Permit& permit, Found found);
   /// Whether the request has not shared this lookup before. From now on it has.
   bool begins_sharing(const Lookup& lookup, const std::string& file_request);
   net::Task<Found> find_tag(const content::Permit& permit, Request request, TagName tag);
@@ -59,7 +70,9 @@ class Revisions {
   Imports& imports_;
   Listings listings_;
   // Clients make two requests for each file. These keep them from reaching a node.
-  TtlCache<std::shared_ptr<const Revision>> by_commit_{CacheKind::kHubCommits};
+  TtlCache<std::shared_ptr<const Revision>> by_commit_{CacheKind::kHubCommits};  // listings are not expanded
+  TtlCache<std::shared_ptr<const Revision>> by_part_{CacheKind::kHubParts};
+  TtlCache<Demand> demands_{CacheKind::kHubGroups};
   TtlCache<Polled> polled_{CacheKind::kHubPolls};
   TtlCache<Lookup> by_branch_{CacheKind::kHubBranches};
   TtlCache<bool> sharing_{CacheKind::kHubSharedLookups};  // by a lookup's serial and a request

@@ -85,6 +85,7 @@ class View {
     if (file == nullptr || !found.revision->is_listing || !is_for_file(request)) co_return found;
     note_use(head, request, *found.revision);
     KR_CO_TRY(auto of_file, co_await revisions_.find_file(permit, request, *found.revision, *file));
+    if (of_file.revision) KR_CO_CHECK(store_.check(permit, of_file.revision->manifest));
     registry::add_staleness(of_file.stale, found.stale);
     co_return of_file;
   }

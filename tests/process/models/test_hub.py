@@ -170,6 +170,41 @@ def test_a_file_costs_the_same_in_a_large_repository(site: Site, monkeypatch: py
     assert site.agents[0].registry("GET", f"/hf/datasets/acme/web/resolve/{commit}/data/8.parquet").headers["X-Error-Code"] == "EntryNotFound"
 
 
+def test_small_files_are_imported_together_once_a_client_takes_many(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(site.hub, "page_size", 1000)
+    small = {f"rows/{i:03}.json": b"small row %d" % i for i in range(120)}
+    others = {"rows/005.parquet": b"in LFS", "rows/006.txt": random_bytes(100_000, "too large for a group")}
+    commit = site.hub.publish("acme/rows", small | others)
+
+    def get(agent: int, files: dict[str, bytes]) -> None:
+        for path, content in files.items():
+            assert site.agents[agent].registry("GET", f"/hf/acme/rows/resolve/{commit}/{path}").body == content
+
+    def sent() -> dict[str, int]:
+        return {path: size for (name, path), size in site.hub.sent.items() if name == "acme/rows"}
+
+    def requests() -> float:
+        return sum(node.metric("kr_http_requests_total", server="build_index") for node in site.nodes)
+
+    few = dict(list(small.items())[:5])
+    get(0, few)
+    assert sent().keys() == few.keys()
+    get(0, small)
+    assert sent().keys() == small.keys()
+    before = requests()
+    get(1, small)
+    assert 0 < requests() - before < len(small) / 4
+    get(1, others)
+
+
+def test_a_group_with_a_wrong_file_spoils_no_other(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    files = {f"spoiled/{i:02}.json": b"spoiled row %d" % i for i in range(30)}
+    monkeypatch.setattr(site.hub, "wrong", {"spoiled/29.json"})
+    site.hub.publish("acme/spoiled", files)
+    for path in list(files)[:4]:
+        assert site.agents[0].registry("GET", f"/hf/acme/spoiled/resolve/main/{path}").body == files[path]
+
+
 def test_a_listed_revision_downloads_as_a_snapshot_or_whole(site: Site, tmp_path: Path) -> None:
     files = model(31) | {f"notes/{i}.txt": b"note" * i for i in range(25)}
     site.hub.publish("Acme/Listed", files)

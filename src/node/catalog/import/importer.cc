@@ -1,6 +1,5 @@
 #include "src/node/catalog/import/importer.h"
 
-#include "src/base/number.h"
 #include "src/net/deadline.h"
 #include "src/node/metadata/lost.h"
 #include "src/registry/hub/names.h"
@@ -92,10 +91,9 @@ net::Task<artifact::Files> Importer::select_files(backend::HubClient& hub, Quali
     co_return all;
   }
   KR_CO_TRY(const auto listing, co_await listing_of(hub, {commit.repository, part.revision}));
-  const std::size_t index = parse_number<std::size_t>(part.name).value_or(0);
-  if (index >= listing->files.size() || std::to_string(index) != part.name)
-    co_return fail(Code::kNotFound, "tag {} not found", commit.str());
-  co_return artifact::Files{{listing->files[index]}, listing->revision, listing->hub_id, part.name};
+  auto files = files_of_part(*listing, part.name);
+  if (files.empty()) co_return fail(Code::kNotFound, "tag {} not found", commit.str());
+  co_return artifact::Files{std::move(files), listing->revision, listing->hub_id, part.name};
 }
 
 net::Task<std::string> Importer::spelled_id(const backend::HubClient& hub, Repository repository) {

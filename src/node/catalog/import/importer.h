@@ -54,6 +54,8 @@ class Importer final : public Imports, public backend::HubCatalog {
   // polling.cc
   /// Import::reference, if the cluster has something for the request.
   net::Task<std::optional<std::string>> find_stored(ImportRequest request);
+  /// The tag of an imported group that has this part's file.
+  net::Task<std::optional<TagName>> find_group(QualifiedTag name);
   /// A large revision as a listing, and any other whole.
   net::Task<> import_cheapest(QualifiedTag name);
   net::Task<> import_tag(QualifiedTag name);
@@ -65,7 +67,7 @@ class Importer final : public Imports, public backend::HubCatalog {
   net::Task<std::string> read_stored(content::Permit permit, Digest digest, std::optional<http::Range> range,
                                      std::uint64_t bytes_max);
   net::Task<backend::HubRevision> find_revision(backend::HubClient& hub, QualifiedTag name);
-  /// All files of the commit, or the one that the tag names.
+  /// All files of the commit, or those that the tag names.
   net::Task<artifact::Files> select_files(backend::HubClient& hub, QualifiedTag commit, backend::HubRevision revision);
   net::Task<FilesPtr> listing_of(backend::HubClient& hub, QualifiedTag commit);
   /// The repository's ID in the letter case of an earlier import, or else of a client.

@@ -1,6 +1,7 @@
 // What agents and the hub's API ask of the importer.
 
 #include "src/base/log.h"
+#include "src/base/number.h"
 #include "src/net/deadline.h"
 #include "src/node/catalog/import/importer.h"
 #include "src/node/catalog/lookup.h"
@@ -16,7 +17,6 @@ using namespace std::chrono_literals;
 constexpr std::size_t kRunsMax = 1000;
 // A revision within these limits is imported whole, so that it is one ordinary manifest.
 constexpr std::size_t kWholeFilesMax = 1000;
-constexpr std::ptrdiff_t kWholeFetchesMax = 20;
 
 net::Task<std::string> read_range(backend::Backend& hub, std::string key, http::Range range) {
   KR_CO_TRY(const auto download, co_await hub.open_range(std::move(key), range.offset, range.length));
@@ -36,6 +36,18 @@ backend::HubClient* Importer::hub_for(const QualifiedTag& name) const {
   return place == nullptr ? nullptr : place->backend->hub();
 }
 
+net::Task<std::optional<TagName>> Importer::find_group(QualifiedTag name) {
+  const Part part = part_of(name.tag);
+  const auto index = parse_number<std::size_t>(part.name);
+  backend::HubClient* const hub = hub_for(name);
+  if (!index || hub == nullptr) co_return std::nullopt;
+  KR_CO_TRY(const TagName group, tag_of_part({part.revision, group_around(*index)}));
+  KR_CO_TRY(const auto found, co_await deps_.metadata.tags.get(name.repository, group));
+  if (!found.row) co_return std::nullopt;
+  KR_CO_TRY(const auto listing, co_await listing_of(*hub, {name.repository, part.revision}));
+  co_return *index < listing->files.size() && is_grouped(listing->files[*index]) ? std::optional(group) : std::nullopt;
+}
+
 net::Task<std::optional<std::string>> Importer::find_stored(ImportRequest request) {
   const Repository& repository = request.name.repository;
   const TagName& tag = request.name.tag;
@@ -50,6 +62,7 @@ net::Task<std::optional<std::string>> Importer::find_stored(ImportRequest reques
     KR_CO_TRY(const auto found, co_await deps_.metadata.tags.get(repository, *other));
     if (found.row) co_return other->str();
   }
+  if (const auto group = (co_await find_group(request.name)).value_or(std::nullopt)) co_return group->str();
   if (exact.row) co_return tag.str();
   if (!is_commit(tag.str())) co_return std::nullopt;
   const metadata::state::SeekManifest query{{repository, Digest::from_hex(fmt::format("{:0<64}", tag.str())).value()}};
@@ -104,7 +117,8 @@ net::Task<> Importer::import_cheapest(QualifiedTag name) {
   auto content = co_await builder_.list(*hub, revision, kWholeFilesMax);
   if (!content && content.error().code != Code::kTooLarge) co_return std::unexpected(content.error());
   const auto is_fetched = [](const artifact::File& file) { return !file.git_hash.empty(); };
-  if (!content || std::ranges::count_if(content->files, is_fetched) > kWholeFetchesMax) name.tag = *listing;
+  if (!content || std::cmp_greater(std::ranges::count_if(content->files, is_fetched), kFetchesPerRequest))
+    name.tag = *listing;
   co_return co_await import_tag(name);
 }
 

@@ -1,11 +1,25 @@
 #include <gtest/gtest.h>
 
 #include "src/core/artifact/files.h"
+#include "src/registry/hub/listing.h"
 #include "src/registry/hub/names.h"
 #include "src/registry/hub/request.h"
 
 namespace kraken::hub {
 namespace {
+
+TEST(HubListing, AGroupHasTheSmallFilesOfItsLines) {
+  artifact::Files listing;
+  for (int line = 0; line < 131; ++line) listing.files.push_back({.path = std::to_string(line), .git_hash = "hash"});
+  listing.files[128].git_hash.clear();
+  listing.files[129].bytes = 1 << 20;
+  EXPECT_EQ(files_of_part(listing, group_around(127)).size(), 128U);
+  ASSERT_EQ(files_of_part(listing, group_around(128)).size(), 1U);
+  EXPECT_EQ(files_of_part(listing, group_around(128)).front().path, "130");
+  EXPECT_EQ(files_of_part(listing, "129").at(0).path, "129");
+  for (const char* name : {"131", "01", "small", "small2", "small01", "small144115188075855872", "list"})
+    EXPECT_TRUE(files_of_part(listing, name).empty()) << name;
+}
 
 TEST(HubNames, EscapingIsReversible) {
   for (const char* id : {"gpt2", "a/b.c", "a_-_b/_c", "datasets/a/b_", "kernels/a/b"})
