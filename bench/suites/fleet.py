@@ -78,6 +78,7 @@ SCENARIOS = (
     Scenario("vanishing", 16, 30, image.LAYERS, {"last": 1.25}, vanishing=4),
     Scenario("secure", 8, 32, image.LAYERS, {"last": 1.25}, round_trip_ms=20, is_secure=True),
     Scenario("3500kb", 100, 4, [3_500_000], {"last": 3, "copies": 8}),
+    Scenario("800kb", 40, 4, [800_000], {"last": 1.5}),
     Scenario("900kb", 100, 4, [900_000], {"last": 6, "copies": 15}),
 )
 

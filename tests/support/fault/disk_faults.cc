@@ -5,6 +5,7 @@
 // matches '/'); counts begin when the file is read.
 //   sync-fail PATTERN N once|always   the Nth fsync or fdatasync from now fails with EIO, alone or with all after it
 //   sync-slow PATTERN MILLISECONDS    each sync takes so much longer
+//   sync-log PATTERN                  each sync fires, and is otherwise left alone
 //   write-slow PATTERN MILLISECONDS   each write takes so much longer
 //   write-full PATTERN BYTES          after so many more bytes writes fail with ENOSPC; the one on the border is short
 //   write-short PATTERN N             every Nth write takes only half of what it was given, as write(2) may
@@ -126,6 +127,7 @@ int sync(const char* symbol, int fd) {
     faults().refresh();
     for (Fault& fault : faults().all) {
       if (!matches(fault, path)) continue;
+      if (fault.kind == "sync-log") faults().fired(fault, path);
       if (fault.kind == "sync-slow") {
         milliseconds += fault.number;
         if (fault.seen++ == 0) faults().fired(fault, path);

@@ -39,6 +39,8 @@ assert [outcome(os.write, other, b"x") for _ in range(3)] == [1, "EIO", 1]
 switch(f"sync-slow *.log 120")
 begun = time.monotonic(); os.fsync(log); assert time.monotonic() - begun > 0.1
 begun = time.monotonic(); os.fsync(other); assert time.monotonic() - begun < 0.1
+switch("sync-log *.log")
+assert [outcome(os.fsync, file) for file in (log, other, log)] == [None] * 3
 switch(f"free-hang {folder}/other")
 os.close(os.dup(other))
 os.unlink(folder + "/other")
@@ -60,4 +62,5 @@ def test_the_shim_injects_only_the_requested_faults(tools):
         with open(folder + "/fired", encoding="utf-8") as file:
             fired = file.read().splitlines()
         assert sum("sync-fail" in line and line.endswith("/000004.log") for line in fired) == 4, fired
+        assert sum(line.startswith("sync-log") for line in fired) == 2, fired
         assert not any(line.startswith("sync-fail") and line.endswith("/other") for line in fired), fired
