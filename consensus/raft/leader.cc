@@ -187,11 +187,13 @@ void Core::Impl::advance_commit() {
 }
 
 // A follower hears of a commit with what is sent next, a beat at the latest, and then applies several entries in one go. One that
-// may hold a read at that index hears of it now, once its pipeline has gone quiet, as all do with commit_at_once.
+// may hold a read at that index hears of it now, once its pipeline has gone quiet, as all do with commit_at_once. So do all while
+// this replica's own write lags behind the commit: they can apply the entries, and it cannot yet.
 void Core::Impl::tell_commit() {
   if (sick_) return;
+  const bool tells_all = opt_.commit_at_once || commit_ > writer_.stable();
   for (auto& [id, pr] : peers_) {
-    if ((pr.commit_sent >= read_at_ && !opt_.commit_at_once) || pr.state != Progress::State::kReplicate || !pr.inflight.empty()) continue;
+    if ((pr.commit_sent >= read_at_ && !tells_all) || pr.state != Progress::State::kReplicate || !pr.inflight.empty()) continue;
     if (std::min(commit_, pr.match) > pr.commit_sent) send_beat(id, pr);
   }
 }

@@ -348,6 +348,7 @@ void Engine::on_started(Replica& replica, const LoadedLog& loaded) {
 
 void Engine::on_stepped(Replica& replica, const raft::Output& output, Applier::Job* job) {
   server_.on_stepped(replica, output, job);
+  if (job != nullptr) client_.on_committed(replica, *job);
   catch_up_.on_stepped(replica, output);
   if (output.leader_changed) client_.on_leader_changed(replica);
   if (output.became_leader.has_value()) mover_.forget(replica.shard);

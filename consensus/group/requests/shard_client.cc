@@ -364,6 +364,23 @@ void ShardClient::on_leader_changed(const Replica& replica) {
   wake(replica.shard);
 }
 
+void ShardClient::on_committed(const Replica& replica, Applier::Job& job) const {
+  const auto& in_flight = shards_[replica.shard.value()].in_flight;
+  if (in_flight.empty() || job.want_answers || !replica.fenced.empty()) return;
+  for (const raft::Entry& entry : job.entries) {
+    if (entry.kind != raft::Kind::kData || !entry.data) continue;
+    const auto envelope = decode_envelope(*entry.data);
+    if (!envelope || envelope->kind == Envelope::Kind::kOpenSession) continue;
+    const Stamp& stamp = envelope->stamp;
+    if (stamp.incarnation != context_.identity.incarnation || stamp.boot_epoch != context_.identity.boot_epoch)
+      continue;
+    const auto own = in_flight.find(stamp.sequence);
+    if (own != in_flight.end() && own->second.session == stamp.session && own->second.pending->executor)
+      job.waiting.emplace_back(entry.index, own->second.pending);
+  }
+  job.want_answers = !job.waiting.empty();
+}
+
 void ShardClient::on_applied(const Replica& replica) {
   auto& reads = shards_[replica.shard.value()].indexed_reads;
   for (; !reads.empty() && reads.begin()->first <= replica.applied; reads.erase(reads.begin()))

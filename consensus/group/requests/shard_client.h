@@ -52,6 +52,8 @@ class ShardClient {
 
   void on_reply(Reply reply);
   void on_leader_changed(const Replica& replica);
+  /// A follower's job answers this node's proposals among its entries, in case the leader's disk is slower.
+  void on_committed(const Replica& replica, Applier::Job& job) const;
   void on_applied(const Replica& replica);
   /// The local replica was fenced or is being destroyed.
   void on_unreadable(const Replica& replica);

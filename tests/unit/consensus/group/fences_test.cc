@@ -194,6 +194,24 @@ TEST(DiskStall, TheLeaderHandsOffAndTheOthersGoOnAndItComesBack) {
   }));
 }
 
+TEST(DiskStall, AFollowerGetsItsResultBeforeTheLeaderHasSynced) {
+  Timings timings;
+  timings.disk_stall = 25s;
+  Stalling stalling(timings);
+  Cluster& cluster = *stalling.cluster;
+  const auto at_home = [&] {
+    const ShardStatus status = cluster.node(0).status(kShard);
+    return !status.voters.empty() && status.leader == status.voters.front();
+  };
+  ASSERT_TRUE(Cluster::eventually(at_home));
+  const std::size_t slow = cluster.leader(kShard), other = (slow + 1) % 3;
+  ASSERT_TRUE(cluster.propose(other, kShard, "put a 1"));
+  stalling.stores[slow]->stall(true);
+  EXPECT_TRUE(cluster.propose(other, kShard, "put a 2"));
+  EXPECT_EQ(cluster.query(other, kShard, "get a").value(), "2");
+  EXPECT_TRUE(cluster.node(slow).status(kShard).is_leader);
+}
+
 /// The term of each shard, once all are led by whom the ring prefers: nothing gives a leadership back any more.
 std::map<std::uint16_t, std::uint64_t> terms_at_home(Cluster& cluster) {
   std::map<std::uint16_t, std::uint64_t> terms;
