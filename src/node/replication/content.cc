@@ -104,6 +104,12 @@ net::Task<std::optional<std::uint64_t>> Content::size(Digest digest) const {
   co_return (*found)->size();
 }
 
+net::Task<std::vector<Repository>> Content::members(Digest digest) const {
+  auto found = co_await metadata_.blobs.get_members(digest);
+  if (!found) co_return ours(std::move(found).error());
+  co_return found;
+}
+
 net::Task<http::BodyReader> Content::open(Digest digest, std::uint64_t offset, std::uint64_t length) const {
   auto source =
       co_await store_.open(content::Permit::for_replication(), digest, {.range = http::Range{offset, length}});

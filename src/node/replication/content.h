@@ -41,6 +41,8 @@ class Content {
   net::Task<std::string> text(Digest digest) const;
   /// none: the cluster does not have it, as the platforms that a sparse index lacks.
   net::Task<std::optional<std::uint64_t>> size(Digest digest) const;
+  /// Some of the repositories that have the blob.
+  net::Task<std::vector<Repository>> members(Digest digest) const;
   net::Task<http::BodyReader> open(Digest digest, std::uint64_t offset, std::uint64_t length) const;
   /// Manifests that name this one as their subject, and tags that are called after it: sha256-<hex>, sha256-<hex>.sig.
   net::Task<std::vector<Value>> attached(Repository repository, Digest subject) const;

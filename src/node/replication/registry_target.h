@@ -16,7 +16,7 @@ namespace kraken::remotes {
 class RegistryTarget final : public Target {
  public:
   RegistryTarget(const Remote& remote, Server& server, const Content& content, metrics::Counter& bytes)
-      : remote_(remote), server_(server), content_(content), uploads_(server, content, bytes) {}
+      : remote_(remote), server_(server), content_(content), uploads_(remote, server, content, bytes) {}
 
   net::Task<void> send(Value value) override;
   net::Task<std::optional<Digest>> find(Repository repository, std::string reference) override;

@@ -129,8 +129,9 @@ net::Task<std::optional<Uploads::Session>> Uploads::begin(Repository repository,
     }
   }
   Session session = server_.upload_to(repository);
-  if (const auto other = sent_.find(digest); other != sent_.end() && other->second != repository) {
-    const auto is_mounted = co_await session.mount(name, server_.name_of(other->second));
+  KR_CO_TRY(const auto source, co_await mount_source(repository, digest, size));
+  if (source) {
+    const auto is_mounted = co_await session.mount(name, server_.name_of(*source));
     if (is_mounted) co_return *is_mounted ? std::nullopt : std::optional(std::move(session));
     // A refusal may only mean that the login cannot read the other repository.
     if (!is_refusal(is_mounted.error())) co_return std::unexpected(is_mounted.error());
@@ -144,6 +145,17 @@ net::Task<std::optional<Uploads::Session>> Uploads::begin(Repository repository,
   }
   KR_CO_CHECK(co_await session.start(std::move(name)));
   co_return session;
+}
+
+net::Task<std::optional<Repository>> Uploads::mount_source(Repository repository, Digest digest,
+                                                           std::uint64_t size) const {
+  if (const auto sent = sent_.find(digest); sent != sent_.end() && sent->second != repository) co_return sent->second;
+  if (size <= net::TransferSlots::kSmallBytesMax) co_return std::nullopt;
+  // Other nodes replicate the other repositories. The registry must not learn the name of one that it does not get.
+  KR_CO_TRY(const auto members, co_await content_.members(digest));
+  const auto found = std::ranges::find_if(
+      members, [&](const Repository& member) { return member != repository && remote_.matches(member, ""); });
+  co_return found == members.end() ? std::nullopt : std::optional(*found);
 }
 
 net::Task<void> Uploads::send_chunk(Session& session, Digest digest, std::uint64_t bytes) {

@@ -10,14 +10,15 @@
 #include "src/base/metrics.h"
 #include "src/net/transfer_slots.h"
 #include "src/node/replication/content.h"
+#include "src/node/replication/remotes.h"
 #include "src/node/replication/server.h"
 
 namespace kraken::remotes {
 
 class Uploads {
  public:
-  Uploads(Server& server, const Content& content, metrics::Counter& bytes)
-      : server_(server), content_(content), bytes_(bytes) {}
+  Uploads(const Remote& remote, Server& server, const Content& content, metrics::Counter& bytes)
+      : remote_(remote), server_(server), content_(content), bytes_(bytes) {}
 
   /// Of several that send one blob at the same time, the others wait, and find it there. kPending: this cluster does
   /// not have it now. `name` is what the manifest calls it.
@@ -34,12 +35,15 @@ class Uploads {
                          std::optional<std::uint64_t> chunk_bytes);
   /// Continues a broken session, mounts the blob, or starts a session. Returns none if the blob has arrived.
   net::Task<std::optional<Session>> begin(Repository repository, Digest digest, DigestName name, std::uint64_t size);
+  /// Another repository in which the registry probably has the blob.
+  net::Task<std::optional<Repository>> mount_source(Repository repository, Digest digest, std::uint64_t size) const;
   /// Sends all that the session lacks, and continues after a broken request.
   net::Task<void> send_rest(Session& session, Digest digest, std::uint64_t size, std::uint64_t chunk_bytes);
   net::Task<void> send_chunk(Session& session, Digest digest, std::uint64_t bytes);
   /// Commits the session, with the rest of the blob as the body.
   net::Task<void> finish(Session& session, Digest digest, DigestName name, std::uint64_t size);
 
+  const Remote& remote_;
   Server& server_;
   const Content& content_;
   metrics::Counter& bytes_;

@@ -75,6 +75,20 @@ def test_a_tag_is_there_with_all_its_content(kraken):
         assert two.there.pull_manifest("library/app", "v1").headers["Content-Type"] == OCI_MANIFEST
 
 
+def test_a_layer_is_mounted_from_a_repository_that_this_process_has_not_replicated(kraken):
+    layers = [random_bytes(3_000_000, 1)]
+    with Two(kraken, ("kraken", None), match="^library/") as two:
+        two.here.push_image("a/unreplicated", "v1", layers)
+        first, _ = two.here.push_image("library/first", "v1", layers)
+        wait_for(lambda: has(two.there, "library/first", "v1", first), 20, "the first image is there")
+        two.here.stop()
+        two.here.start()
+        two.here.cluster.wait_ready()
+        second, _ = two.here.push_image("library/second", "v1", layers)
+        wait_for(lambda: has(two.there, "library/second", "v1", second), 20, "the second image is there")
+        assert two.here.metric("kraken_replication_sent_bytes_total") < len(layers[0])
+
+
 def test_platforms_signatures_and_moved_tags_arrive_and_then_both_are_silent(kraken):
     with Two(kraken) as two:
         index, images = push_index(two.here, "library/app", "v1", ["amd64", "arm64"])
