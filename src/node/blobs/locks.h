@@ -13,6 +13,8 @@
 
 namespace kraken::blobs {
 
+inline constexpr Duration kLockTimeout = std::chrono::seconds(60);
+
 class DigestLocks {
   struct Entry {
     net::Event released;

@@ -14,7 +14,6 @@ namespace {
 constexpr std::uint32_t kFollowingMax = 64;
 // With more uploads, a node is busy, and a second request for each copy would gain no time.
 constexpr std::size_t kPreparingUploadsMax = 16;
-constexpr Duration kLockTimeout = std::chrono::seconds(60);
 constexpr Duration kClientPauseMax = std::chrono::seconds(30);
 
 /// How many bytes the session has, once that is `least`, or all that there will be.

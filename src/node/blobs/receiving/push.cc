@@ -14,7 +14,6 @@ namespace kraken::blobs {
 namespace {
 
 constexpr int kAttempts = 6;
-constexpr Duration kLockTimeout = std::chrono::seconds(60);
 constexpr Duration kAskAgain = std::chrono::milliseconds(200);
 constexpr Duration kSilenceCheck = std::chrono::seconds(1);
 

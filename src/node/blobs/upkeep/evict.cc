@@ -5,11 +5,6 @@
 #include "src/node/blobs/counters.h"
 
 namespace kraken::blobs {
-namespace {
-
-constexpr Duration kLockTimeout = std::chrono::seconds(60);
-
-}  // namespace
 
 net::Task<std::uint64_t> BackendCache::evict(Digest digest, Evictable what) {
   if (!options_.has_backends()) co_return fail(Code::kConflict, "cannot evict blobs: no backends are configured");

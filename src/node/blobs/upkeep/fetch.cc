@@ -13,7 +13,6 @@ namespace kraken::blobs {
 namespace {
 
 constexpr int kAttempts = 6;
-constexpr Duration kLockTimeout = std::chrono::seconds(60);
 constexpr Duration kLateCopyWait = std::chrono::seconds(2);
 
 }  // namespace

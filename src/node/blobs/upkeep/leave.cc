@@ -12,11 +12,6 @@
 #include "src/net/deadline.h"
 
 namespace kraken::blobs {
-namespace {
-
-constexpr Duration kLockTimeout = std::chrono::seconds(60);
-
-}  // namespace
 
 std::string_view name(Scrubbed scrubbed) {
   static constexpr std::array<std::string_view, 8> kNames = {"good", "orphan", "left", "entered", "waits", "missing", "suspect", "returned"};
