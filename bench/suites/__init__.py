@@ -85,6 +85,7 @@ BENCHMARKS: dict[str, Benchmark] = {
     "models/cold": models.cold,
     "models/small_files": models.small_files,
     "models/large_file": models.large_file,
+    "paths/cold": fleet.cold_against_warm,
     "paths/preheat": paths.preheat,
     "paths/sick_node": paths.sick_node,
     "paths/push_syncs": paths.push_syncs,

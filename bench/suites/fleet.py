@@ -214,6 +214,15 @@ def beside_registry(context: Context) -> Iterator[Figure]:
             yield Figure(f"fleet/beside_registry_{hosts}_{key}", unit, [run[key] for run in ours], [run[key] for run in theirs], peer="docker-registry")
 
 
+def cold_against_warm(context: Context) -> Iterator[Figure]:
+    """A runtime can unpack only once it has the first layer, so its time counts as well as the last host's."""
+    for name, layers in (("layer", [sum(image.LAYERS)]), ("image", image.LAYERS)):
+        ours, warm = (measure(context, Scenario("", 6, 40, layers, {}, store=store), context.kraken, context.fleet_runs) for store in ("upstream", ""))
+        yield Figure(f"paths/cold_{name}", "s", [run["seconds"] for run in ours], [run["seconds"] for run in warm], peer="warm", target=1.05, at_most=True)
+    first_layers = ([run["first_layer"] * run["seconds"] for run in runs] for runs in (ours, warm))
+    yield Figure("paths/cold_first_layer", "s", next(first_layers), next(first_layers), peer="warm")
+
+
 def round_trips(context: Context) -> Iterator[Figure]:
     """On a link so long and fast that only round trips count. Every run has a new agent, without connections to peers."""
     scenario = Scenario("", 1, 10_000, image.LAYERS, {}, round_trip_ms=200)

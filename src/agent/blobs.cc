@@ -16,6 +16,9 @@ namespace {
 constexpr Duration kNeighboursPatience = 3s;
 /// An agent that knows no origins gets every manifest from the swarm, which may take longer.
 constexpr Duration kSwarmPatience = 1min;
+/// Of a cold layer that waits for earlier ones. containerd allows 30 s for the headers, and the upstream needs some.
+constexpr Duration kClientTurnWaitMax = 15s;
+constexpr Duration kAheadTurnWaitMax = 10min;
 /// A client's read ends when this many sources in a row have replaced a failed one without delivering a byte.
 constexpr std::size_t kReopensMax = 2;
 
@@ -75,6 +78,7 @@ net::Task<content::SourcePtr> Blobs::fetch(std::string ns, Digest digest, Durati
 }
 
 net::Task<void> Blobs::fetch_ahead(std::string ns, Digest digest) {
+  KR_CO_TRY(const auto turn, co_await images_.take_turn(ns, digest, kAheadTurnWaitMax));
   std::ignore = co_await fetch(std::move(ns), digest);  // a failure shows when the client gets to this layer
   co_return Result<>{};
 }
@@ -118,6 +122,7 @@ net::Task<content::SourcePtr> Blobs::open(content::Checked checked, content::Rea
   }
   const MonotonicTime start = system_clock().monotonic();
   const bool is_cached = storage_.cached_bytes(digest).has_value();
+  KR_CO_TRY(const auto turn, co_await images_.take_turn(permit.name(), digest, kClientTurnWaitMax));
   auto blob = co_await open_named(BlobRequest{permit.name(), digest});
   if (!blob) {
     pulls_.record_failure(checked, start, blob.error());

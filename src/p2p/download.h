@@ -38,6 +38,8 @@ class Download {
   virtual bool is_hashed() const = 0;
   /// When bytes last came or were hashed, or a node confirmed that it is waiting for them itself. Zero: never.
   virtual MonotonicTime moved_at() const = 0;
+  /// Of a growing blob, how much its source has. Otherwise the length.
+  virtual std::uint64_t bytes_at_source() const = 0;
   /// Whether any is connected, be it a node.
   virtual bool has_peers() const = 0;
 

@@ -105,6 +105,7 @@ class Handle final : public Download {
   bool is_window() const override { return session_->is_window(); }
   bool is_hashed() const override { return session_->is_hashed(); }
   MonotonicTime moved_at() const override { return session_->moved_at(); }
+  std::uint64_t bytes_at_source() const override { return session_->bytes_at_source(); }
   bool has_peers() const override { return session_->has_links(); }
 
   net::Task<std::vector<ByteRange>> want(std::vector<ByteRange> ranges, bool may_use_nodes) override {

@@ -25,6 +25,7 @@ Session::Session(std::shared_ptr<Torrent> torrent, Purpose purpose, const Schedu
   verification.has_unproven_pieces = swarm_.have().count() > 0;
   if (!swarm_.is_verified()) announces.capability = torrent_->capability();
   retune(options.tuning);
+  note_growth();
 }
 
 void Session::open(const std::set<PeerId>& suspects) {
@@ -83,8 +84,14 @@ Result<bool> Session::extend(TorrentInfo update) {
   const auto before = info_.growth;
   KR_CHECK(info_.extend(std::move(update)));
   if (info_.growth != before) infohash_ = info_.infohash();
+  note_growth();
   changed_.notify();
   return info_.growth && info_.growth != before;
+}
+
+void Session::note_growth() {
+  const std::uint64_t length = metainfo().length;
+  bytes_at_source_ = info_.growth ? std::min(length, metainfo().piece_offset(info_.hashes_end())) : length;
 }
 
 void Session::rename(const Digest& name) {

@@ -153,6 +153,7 @@ class Session : public std::enable_shared_from_this<Session> {
   std::stop_token abandoned() const { return abandoned_.get_token(); }
   std::uint64_t prefix_bytes() const { return prefix_bytes_; }
   MonotonicTime moved_at() const { return moved_at_.load(std::memory_order_relaxed); }
+  std::uint64_t bytes_at_source() const { return bytes_at_source_; }
   bool has_links() const { return has_links_.load(std::memory_order_relaxed); }
 
   const swarm::Swarm& swarm() const { return swarm_; }
@@ -183,6 +184,7 @@ class Session : public std::enable_shared_from_this<Session> {
   Traffic traffic;
 
  private:
+  void note_growth();
   void report();
   void note_progress();
 
@@ -210,6 +212,7 @@ class Session : public std::enable_shared_from_this<Session> {
   Report report_;
   std::uint32_t prefix_ = 0;
   std::atomic<std::uint64_t> prefix_bytes_{0};
+  std::atomic<std::uint64_t> bytes_at_source_{0};
   std::atomic<MonotonicTime> moved_at_{};
   std::atomic<bool> has_links_{false};
   MonotonicTime progress_at_{};

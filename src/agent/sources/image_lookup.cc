@@ -13,6 +13,8 @@ constexpr Duration kLookupValid = std::chrono::minutes(1);
 constexpr std::size_t kAheadLayersMax = 16;
 constexpr std::uint64_t kAheadBytesMax = 32 << 20;
 constexpr std::uint64_t kAheadPartsOfCache = 10;
+/// A slower lookup must not add to the time in which a client learns of an outage.
+constexpr Duration kOrderKnownWithin = std::chrono::seconds(1);
 
 bool is_unpacked(const Descriptor& blob) { return blob.media_type.contains("tar"); }
 
@@ -104,6 +106,22 @@ std::optional<p2p::LayerPlace> ImageLookup::place_of(const std::string& ns, cons
   return p2p::LayerPlace{batch->manifest, static_cast<std::size_t>(index)};
 }
 
+net::Task<ColdLayers::Turn> ImageLookup::take_turn(std::string ns, Digest digest, Duration patience) {
+  const BatchPtr batch = image_with(ns, digest);
+  if (!batch || !std::ranges::count(batch->layers, digest) || storage_.cached_bytes(digest)) co_return nullptr;
+  const auto waited = co_await batch->answered.wait(kOrderKnownWithin);
+  if (!waited && waited.error().code == Code::kCancelled) co_return std::unexpected(waited.error());
+  if (!waited || !batch->order) co_return nullptr;
+  co_return co_await batch->order->take_turn(digest, patience);
+}
+
+void ImageLookup::follow(const std::string& ns, const std::shared_ptr<p2p::Download>& download) {
+  const Digest& digest = download->metainfo().digest;
+  const BatchPtr batch = image_with(ns, digest);
+  const std::scoped_lock lock(mutex_);
+  if (batch && batch->order) batch->order->follow(digest, download);
+}
+
 content::SourcePtr ImageLookup::observe(const std::string& ns, const Digest& digest, content::SourcePtr source,
                                         Fetch fetch) {
   const BatchPtr batch = image_with(ns, digest);
@@ -117,6 +135,7 @@ content::SourcePtr ImageLookup::observe(const std::string& ns, const Digest& dig
 void ImageLookup::note_read(const BatchPtr& batch, const Digest& read, const Fetch& fetch, bool is_whole) {
   const std::scoped_lock lock(mutex_);
   if (!is_whole) batch->cold.clear();
+  if (!is_whole && batch->order) batch->order->give_up();
   batch->cold.erase(read);
   batch->ahead.erase(read);
   std::uint64_t room = std::min(kAheadBytesMax, storage_.size_max().value_or(UINT64_MAX) / kAheadPartsOfCache);
@@ -147,6 +166,7 @@ net::Task<void> ImageLookup::look_up(BatchPtr batch) {
     const std::scoped_lock lock(mutex_);
     if (!blobs) batch->cold.clear();
     for (std::size_t i = 0; blobs && i < blobs->size(); ++i) batch->cold.erase((*blobs)[i].info.metainfo.digest);
+    batch->order = order_of(*batch);
   }
   for (auto& [info, content] : std::move(blobs).value_or(std::vector<Cluster::LookedUp>())) {
     const MetaInfo& metainfo = info.metainfo;
@@ -160,6 +180,18 @@ net::Task<void> ImageLookup::look_up(BatchPtr batch) {
   }
   batch->answered.count_down();
   co_return Result<>{};
+}
+
+std::shared_ptr<ColdLayers> ImageLookup::order_of(const Batch& batch) {
+  std::vector<Digest> digests;
+  std::vector<std::uint64_t> sizes;
+  for (const Digest& layer : batch.unpacked) {
+    const auto cold = batch.cold.find(layer);
+    if (cold == batch.cold.end() || cold->second <= batch.content_max || std::ranges::count(digests, layer)) continue;
+    digests.push_back(layer);
+    sizes.push_back(cold->second);
+  }
+  return digests.size() < 2 ? nullptr : std::make_shared<ColdLayers>(digests, sizes);
 }
 
 /// Blobs that this does not bring are requested one by one.

@@ -14,6 +14,7 @@
 
 #include "src/agent/cluster/neighbours.h"
 #include "src/agent/names/named_blobs.h"
+#include "src/agent/sources/cold_layers.h"
 #include "src/agent/sources/small_blobs.h"
 #include "src/core/manifest.h"
 #include "src/p2p/download.h"
@@ -38,6 +39,10 @@ class ImageLookup {
   net::Task<std::optional<TorrentInfo>> take(std::string ns, Digest digest);
   /// In a recently requested image. The files of a model or directory have no order.
   std::optional<p2p::LayerPlace> place_of(const std::string& ns, const Digest& digest);
+  /// Waits while the nodes fetch earlier layers of its image. The turn is to be kept until the layer is open.
+  net::Task<ColdLayers::Turn> take_turn(std::string ns, Digest digest, Duration patience);
+  /// Later layers wait for this download.
+  void follow(const std::string& ns, const std::shared_ptr<p2p::Download>& download);
   /// Brings a layer into the cache.
   using Fetch = std::function<net::Task<void>(Digest)>;
   /// Returns the source of a client's blob, which tells how that client reads the image.
@@ -59,6 +64,7 @@ class ImageLookup {
     std::map<Digest, TorrentInfo> found = {};
     std::map<Digest, std::uint64_t> cold = {};   // sizes of the layers that the nodes lack and nobody has begun
     std::map<Digest, std::uint64_t> ahead = {};  // the same of those that were begun before a client asked
+    std::shared_ptr<ColdLayers> order = {};      // once the lookup has found what the nodes lack
   };
   using BatchPtr = std::shared_ptr<Batch>;
   using Image = std::map<Digest, BatchPtr>;
@@ -66,6 +72,8 @@ class ImageLookup {
   /// Only the first call has an effect.
   void start(const BatchPtr& batch);
   net::Task<void> look_up(BatchPtr batch);
+  /// REQUIRES: mutex_ is held.
+  static std::shared_ptr<ColdLayers> order_of(const Batch& batch);
   net::Task<void> fetch_content(BatchPtr batch);
   void note_read(const BatchPtr& batch, const Digest& read, const Fetch& fetch, bool is_whole);
   /// However long ago its manifest was requested. Null unless it has layers to unpack.

@@ -104,6 +104,7 @@ net::Task<OpenedBlob> Providers::from_swarm(BlobRequest& request) {
   const auto place = deps_.images.place_of(request.ns, request.digest);
   KR_CO_TRY(auto download,
             co_await deps_.scheduler.download(request.ns, *std::move(request.info), request.medium, place));
+  deps_.images.follow(request.ns, download);
   co_return OpenedBlob{.download = std::move(download)};
 }
 

@@ -1,6 +1,8 @@
 """A cold image's later layers are fetched once a client reads one whole, in the production profile."""
 
 import json
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 from tests.support.harness import ACCEPT, OCI_MANIFEST, Production, digest_of, random_bytes, wait_for
 
@@ -52,3 +54,24 @@ def test_a_tenth_of_the_cache_is_fetched_ahead_of_the_client(kraken):
             assert agent.pull_blob("upstream/app", digest_of(layers[read])) == layers[read]
             wait_for(lambda last=layers[expected[-1]]: any(node.has_file(digest_of(last)) for node in site.nodes), 60, "the nodes have the next layers")
             assert {at for at, layer in enumerate(layers) if any(digest_of(layer) in path for path in upstream.requests)} == set(expected)
+
+
+def test_a_later_layer_leaves_the_upstream_to_the_first_until_that_proves_useless(kraken):
+    with Production(kraken, agents=1) as site, ThreadPoolExecutor() as clients:
+        upstream, (agent,) = site.start().upstream, site.agents
+        layers = [random_bytes(size, at) for at, size in enumerate((12_000_000, 2_000_000, 2_000_000))]
+        upstream.image("v1", layers)
+        agent.pull_manifest("upstream/app", "v1")
+        upstream.rate = 500_000
+
+        def asked_at(layer):
+            return [at for at, path in upstream.arrivals if digest_of(layer) in path]
+
+        began = time.monotonic()
+        pulls = [clients.submit(agent.pull_blob, "upstream/app", digest_of(layers[0]))]
+        wait_for(lambda: asked_at(layers[0]), 60, "the first layer is fetched")
+        pulls += [clients.submit(agent.pull_blob, "upstream/app", digest_of(layer)) for layer in layers[1:]]
+        wait_for(lambda: all(map(asked_at, layers)), 60, "all layers are fetched")
+        upstream.rate = None
+        assert [pull.result() for pull in pulls] == layers
+        assert min(asked_at(layers[1]) + asked_at(layers[2])) >= began + 1

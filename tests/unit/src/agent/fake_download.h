@@ -15,6 +15,7 @@ class FakeDownload final : public p2p::Download {
   blob::PieceChecks& checks() const override { return checks_; }
   bool complete() const override { return here == kLength; }
   MonotonicTime moved_at() const override { return system_clock().monotonic() - still_for; }
+  std::uint64_t bytes_at_source() const override { return here; }
   bool has_peers() const override { return peers; }
   bool is_window() const override { return false; }
   bool is_hashed() const override { return true; }
