@@ -326,6 +326,7 @@ void Engine::on_applied(std::vector<Applier::Done> results) {
     for (Applier::Done& done : all) {
       Replica* replica = replicas_.find(done.shard);
       if (!replica) continue;
+      client_.on_answers(done);
       server_.on_applied(done);
       replicas_.on_applied(*replica, done.upto);
       client_.on_applied(*replica);

@@ -364,21 +364,32 @@ void ShardClient::on_leader_changed(const Replica& replica) {
   wake(replica.shard);
 }
 
-void ShardClient::on_committed(const Replica& replica, Applier::Job& job) const {
-  const auto& in_flight = shards_[replica.shard.value()].in_flight;
-  if (in_flight.empty() || job.want_answers || !replica.fenced.empty()) return;
+void ShardClient::on_committed(const Replica& replica, Applier::Job& job) {
+  Shard& state = shards_[replica.shard.value()];
+  if ((state.in_flight.empty() && !state.opening) || job.want_answers || !replica.fenced.empty()) return;
   for (const raft::Entry& entry : job.entries) {
     if (entry.kind != raft::Kind::kData || !entry.data) continue;
     const auto envelope = decode_envelope(*entry.data);
-    if (!envelope || envelope->kind == Envelope::Kind::kOpenSession) continue;
-    const Stamp& stamp = envelope->stamp;
-    if (stamp.incarnation != context_.identity.incarnation || stamp.boot_epoch != context_.identity.boot_epoch)
+    if (!envelope || envelope->stamp.incarnation != context_.identity.incarnation ||
+        envelope->stamp.boot_epoch != context_.identity.boot_epoch)
       continue;
-    const auto own = in_flight.find(stamp.sequence);
-    if (own != in_flight.end() && own->second.session == stamp.session && own->second.pending->executor)
+    job.want_answers = true;
+    const auto own = state.in_flight.find(envelope->stamp.sequence);
+    if (envelope->kind == Envelope::Kind::kOpenSession) {
+      state.opened_at = entry.index;
+    } else if (own != state.in_flight.end() && own->second.session == envelope->stamp.session &&
+               own->second.pending->executor) {
       job.waiting.emplace_back(entry.index, own->second.pending);
+    }
   }
-  job.want_answers = !job.waiting.empty();
+}
+
+void ShardClient::on_answers(const Applier::Done& done) {
+  Shard& state = shards_[done.shard.value()];
+  if (!state.opening || state.session != 0) return;
+  for (const auto& [index, answer] : done.answers)
+    if (index == state.opened_at && answer.verdict == Verdict::kApplied) state.session = Reader(answer.result).u64();
+  wake(done.shard);
 }
 
 void ShardClient::on_applied(const Replica& replica) {

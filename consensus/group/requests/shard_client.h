@@ -53,7 +53,9 @@ class ShardClient {
   void on_reply(Reply reply);
   void on_leader_changed(const Replica& replica);
   /// A follower's job answers this node's proposals among its entries, in case the leader's disk is slower.
-  void on_committed(const Replica& replica, Applier::Job& job) const;
+  void on_committed(const Replica& replica, Applier::Job& job);
+  /// Takes this node's new session from such a job.
+  void on_answers(const Applier::Done& done);
   void on_applied(const Replica& replica);
   /// The local replica was fenced or is being destroyed.
   void on_unreadable(const Replica& replica);
@@ -82,6 +84,7 @@ class ShardClient {
   struct Shard {
     std::uint64_t session = 0;  // 0: none yet
     bool opening = false;
+    raft::Index opened_at{};  // the local replica's entry that opens it
     std::uint64_t next_sequence = 1;
     std::deque<Proposal> waiting;  // for a sequence number
     std::map<std::uint64_t, Proposal> in_flight;

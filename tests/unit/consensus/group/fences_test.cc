@@ -201,12 +201,13 @@ TEST(DiskStall, AFollowerGetsItsResultBeforeTheLeaderHasSynced) {
   Cluster& cluster = *stalling.cluster;
   const auto at_home = [&] {
     const ShardStatus status = cluster.node(0).status(kShard);
-    return !status.voters.empty() && status.leader == status.voters.front();
+    return !status.voters.empty() && status.leader == status.voters.front() &&
+           cluster.node(cluster.leader(kShard)).status(kShard).serving;
   };
   ASSERT_TRUE(Cluster::eventually(at_home));
   const std::size_t slow = cluster.leader(kShard), other = (slow + 1) % 3;
-  ASSERT_TRUE(cluster.propose(other, kShard, "put a 1"));
   stalling.stores[slow]->stall(true);
+  EXPECT_TRUE(cluster.propose(other, kShard, "put a 1"));  // It also opens a session.
   EXPECT_TRUE(cluster.propose(other, kShard, "put a 2"));
   EXPECT_EQ(cluster.query(other, kShard, "get a").value(), "2");
   EXPECT_TRUE(cluster.node(slow).status(kShard).is_leader);
