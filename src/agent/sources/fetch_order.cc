@@ -20,6 +20,9 @@ constexpr Duration kWholePeriod = 1s;
 constexpr Duration kOverlapMin = 500ms;
 /// If two layers arrive so much faster than one, each connection is the limit, and not the link.
 constexpr double kParallelGain = 1.5;
+/// A fetch can leave the link partly idle, above all while its node copies the previous layer.
+constexpr double kSagged = 0.75;
+constexpr Duration kSagMin = 500ms;
 
 }  // namespace
 
@@ -70,10 +73,15 @@ bool FetchOrder::is_due(MonotonicTime now, std::size_t layer) const {
     before += earlier.left;
     is_next = is_next && earlier.state != State::kWaiting;
   }
-  const bool is_trial =
-      is_next && alone_rate_ > 0 && !is_link_full_ && count(State::kOpening) + count(State::kArriving) == 1;
+  if (is_next && count(State::kOpening) == 0 && may_gain_from_another(now)) return true;
   const double overlap = rate(now) * in_seconds(kOverlapMin + 2 * latency_);
-  return is_trial || before <= (overlap > 0 ? static_cast<std::uint64_t>(overlap) : kBlindBytesMax);
+  return before <= (overlap > 0 ? static_cast<std::uint64_t>(overlap) : kBlindBytesMax);
+}
+
+bool FetchOrder::may_gain_from_another(MonotonicTime now) const {
+  if (!is_link_full_) return alone_rate_ > 0 && count(State::kArriving) == 1;  // the trial
+  const Duration elapsed = now - period_.began;
+  return elapsed >= kSagMin && static_cast<double>(period_.bytes) < kSagged * alone_rate_ * in_seconds(elapsed);
 }
 
 void FetchOrder::judge(MonotonicTime now) {

@@ -42,6 +42,7 @@ class FetchOrder {
   };
 
   bool is_due(MonotonicTime now, std::size_t layer) const;
+  bool may_gain_from_another(MonotonicTime now) const;
   void judge(MonotonicTime now);
   bool is_parallel_faster() const;
   double rate(MonotonicTime now) const;

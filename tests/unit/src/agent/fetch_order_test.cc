@@ -67,6 +67,23 @@ TEST(FetchOrder, NoImageOrUpstreamLosesMoreThanTheTrialTakes) {
   }
 }
 
+TEST(FetchOrder, TheNextLayerStartsWhenTheLinkIsPartlyIdle) {
+  FetchOrder order({100 * kMb, 100 * kMb, 100 * kMb});
+  ASSERT_TRUE(order.try_start(kStart, 0));
+  order.arrived(kStart, 0, 0);
+  order.arrived(kStart + 1s, 0, 4 * kMb);
+  ASSERT_TRUE(order.try_start(kStart + 1s, 1));
+  order.arrived(kStart + 1s, 1, 0);
+  for (const std::uint64_t second : {1U, 2U}) {
+    const MonotonicTime now = kStart + std::chrono::seconds(1 + second);
+    order.arrived(now, 0, (4 + 2 * second) * kMb);
+    order.arrived(now, 1, 2 * second * kMb);
+    EXPECT_FALSE(order.try_start(now, 2));
+  }
+  order.arrived(kStart + 3500ms, 0, 9 * kMb);
+  EXPECT_TRUE(order.try_start(kStart + 3500ms, 2));
+}
+
 TEST(FetchOrder, NobodyWaitsLongForALayerThatDoesNotArrive) {
   for (const bool has_size : {false, true}) {
     FetchOrder order({50 * kMb, 50 * kMb});
