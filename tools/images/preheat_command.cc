@@ -103,7 +103,8 @@ Result<> follow(const AdminSession& session, Job& job, const Printer& out) {
   std::string shown;
   std::chrono::steady_clock::time_point next_poll;  // A failure returns at once.
   for (int polls = 0, failures = 0; job.state == "PENDING" || job.state == "RUNNING"; ++polls) {
-    const std::string line = fmt::format("{} {}: {} of {} targets, {}", id, job.state, job.done, job.of, bytes_of(job));
+    std::string line = fmt::format("{} {}: {} of {} targets, {}", id, job.state, job.done, job.of, bytes_of(job));
+    if (job.done == job.of && job.warning) line += "; " + *job.warning;
     if (polls % polls_per_line == 0 && std::exchange(shown, line) != line) out.progress(printable(line));
     std::this_thread::sleep_until(next_poll);
     next_poll = std::chrono::steady_clock::now() + api::Preheat::kWaitMax;
