@@ -63,7 +63,9 @@ TEST(FetchOrder, NoImageOrUpstreamLosesMoreThanTheTrialTakes) {
     Upstream upstream{.latency = kStep * rng.below(20)};
     (round % 2 == 0 ? upstream.link : upstream.connection) = static_cast<double>(2 * kMb << rng.below(8));
     const double loss = std::ranges::max(fetch(sizes, upstream)) - std::ranges::max(fetch(sizes, upstream, false));
-    EXPECT_LT(loss, round % 2 == 0 ? 1 : 3 + 3 * in_seconds(upstream.latency)) << "round " << round;
+    // Small layers, a short one, one alone, and two together. The first and the last begin with the latency.
+    const double until_verdict = 0.5 + 1 + 1 + 1 + 2 * in_seconds(upstream.latency);
+    EXPECT_LT(loss, round % 2 == 0 ? 1 : until_verdict) << "round " << round;
   }
 }
 
