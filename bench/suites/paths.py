@@ -26,6 +26,7 @@ from tests.support.harness.tools import Tools
 
 REPOSITORY = "team/app"
 ROUND_TRIP_SECONDS = 0.12
+HEARTBEAT_SECONDS = 30
 
 
 def small_blobs(count: int) -> list[bytes]:
@@ -74,6 +75,7 @@ def preheat(context: Context) -> Iterator[Figure]:
     ours, pulls = [], []
     with Cluster(context.kraken, agents=3) as cluster:
         settle(cluster.start())
+        time.sleep(HEARTBEAT_SECONDS)  # Until then, a preheat of all agents waits for those that no node has heard yet.
         for number in range(context.runs):
             images = {f"v{number}.{index}": small_blobs(2 + index) for index in range(7)}
             for tag, blobs in images.items():

@@ -45,8 +45,6 @@ net::Task<void> get_health(Api api, http::Exchange& exchange) {
 net::Task<void> get_readiness(Api api, http::Exchange& exchange) {
   KR_CO_TRY(const Condition::Findings seen, co_await api.condition->look());
   if (!seen.not_ready.empty()) co_return co_await api::reply_text(exchange, "agent not ready: " + seen.not_ready, 503);
-  // Whoever has waited for this agent expects the nodes to know it, and its next attempt may be half a minute away.
-  if (api.condition->take_unheard()) api.report_soon();
   co_return co_await api::reply_text(exchange, seen.problem().empty() ? "OK" : "OK\n" + seen.problem() + "\n");
 }
 

@@ -33,7 +33,6 @@ vitals::Disk Condition::disk() const {
 }
 
 void Condition::note_heartbeat(const Error* error) {
-  if (error == nullptr) is_unheard_ = false;
   const std::scoped_lock lock(mutex_);
   accepted_ = error != nullptr && error->refused == Refused::kLogin ? std::unexpected(*error) : Result<>();
 }

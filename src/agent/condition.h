@@ -44,8 +44,6 @@ class Condition {
   net::Task<Findings> look(bool is_cluster_ready = false);
   /// `error` is null if a node has accepted it.
   void note_heartbeat(const Error* error);
-  /// Returns true once, if no node has accepted a heartbeat yet.
-  bool take_unheard() { return is_unheard_.exchange(false); }
   /// Whether the nodes require TLS between peers, and this agent cannot use it. Returns whether that is news.
   bool note_left_out(bool is_left_out) { return is_left_out_.exchange(is_left_out) != is_left_out; }
   /// The gauges of what takes no time to find out.
@@ -65,7 +63,6 @@ class Condition {
   const net::Workers& workers_;
   net::FailingWorkers failing_workers_;
   std::atomic<bool> is_left_out_{false};
-  std::atomic<bool> is_unheard_{true};
   std::mutex mutex_;
   Result<> accepted_;  // whether the nodes accept this agent; guarded by mutex_
 };

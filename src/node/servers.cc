@@ -3,7 +3,6 @@
 #include <thread>
 
 #include "config/shared_secret.h"
-#include "consensus/group/identity.h"
 #include "src/base/human.h"
 #include "src/base/vitals.h"
 #include "src/node/blobs/upkeep/disk.h"
@@ -38,8 +37,6 @@ Result<> Servers::open() {
     mirrors_->set_mirrors(now);
     metadata_.teams->publish_blocks();  // Agents must learn that pull secrets now pass through.
   });
-  const auto stored = group::load_identity(*metadata_.store);
-  const bool is_first_start = stored && stored->identity && stored->identity->boot_epoch == 1;
   preheat_ = std::make_unique<preheat::Service>(preheat::Deps{
       .metadata = *metadata_.client,
       .settings = metadata_.settings,
@@ -52,7 +49,6 @@ Result<> Servers::open() {
       .agent_calls = agents_,
       .nodes = metadata_.nodes,
       .silence = [this](const std::string& label) { return metadata_.liveness->silence(label); },
-      .is_founder = [this, is_first_start] { return is_first_start && metadata_.groups->ring()->epoch == 1; },
       .runner = *jobs_.runner,
       .workers = runtime_.workers,
       .check_public = std::bind_front(&teams::PullSecrets::check_public, &metadata_.teams->pull_secrets)});

@@ -18,7 +18,7 @@ net::Task<peers::Responses<T>> call_everybody(const peers::Nodes& nodes, api::Ca
 }  // namespace
 
 NodeAgents Fleet::local_agents() const {
-  NodeAgents own{.just_started = uptime() < kHeartbeat && !is_founder_()};
+  NodeAgents own{.just_started = uptime() < kHeartbeat};
   for (const admin::FleetAgent& agent : admin::settle(agents_.records()))
     if (agent.state != admin::agent_state::kStopped)
       (agent.is_absent() ? own.missing : own.agents)[agent.name].insert(agent.address);

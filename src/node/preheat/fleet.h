@@ -24,12 +24,9 @@ class Fleet {
   /// For how long this node has heard nothing from another.
   using Silence = std::function<Duration(const std::string& label)>;
 
-  /// Whether the cluster formed in this run of the node, so that it has had no agent that this run has not heard.
-  using IsFounder = std::function<bool()>;
-
   /// The references outlive this.
-  Fleet(Jobs& jobs, const tracker::Agents& agents, const peers::Nodes& nodes, Silence silence, IsFounder is_founder)
-      : jobs_(jobs), agents_(agents), nodes_(nodes), silence_(std::move(silence)), is_founder_(std::move(is_founder)) {}
+  Fleet(Jobs& jobs, const tracker::Agents& agents, const peers::Nodes& nodes, Silence silence)
+      : jobs_(jobs), agents_(agents), nodes_(nodes), silence_(std::move(silence)) {}
 
   /// See select_agents.
   net::Task<Selection> select(std::vector<std::string> selectors);
@@ -66,7 +63,6 @@ class Fleet {
   const tracker::Agents& agents_;
   const peers::Nodes& nodes_;
   const Silence silence_;
-  const IsFounder is_founder_;
   const MonotonicTime started_ = system_clock().monotonic();
   mutable std::mutex mutex_;
   std::map<std::string, Sightings> sightings_;  // by job

@@ -233,7 +233,7 @@ net::Task<> take_notification(bool unpacks, Service& service, Exchange& exchange
 Service::Service(Deps dependencies)
     : deps(std::move(dependencies)),
       jobs(std::make_unique<Jobs>(deps.metadata, deps.settings)),
-      fleet(std::make_unique<Fleet>(*jobs, deps.agents, deps.nodes, deps.silence, deps.is_founder)),
+      fleet(std::make_unique<Fleet>(*jobs, deps.agents, deps.nodes, deps.silence)),
       coordinator(std::make_unique<Coordinator>(*jobs, *fleet, deps)),
       wakeups(std::make_unique<Wakeups>(*jobs, *fleet, deps)) {}
 

@@ -34,8 +34,6 @@ struct Deps {
   const peers::Nodes& nodes;
   /// See Fleet::Silence.
   std::function<Duration(const std::string& label)> silence;
-  /// See Fleet::IsFounder.
-  std::function<bool()> is_founder;
   kraken::jobs::Runner& runner;  // stops first
   net::Workers& workers;
   /// kDenied for an image that needs a pull secret.

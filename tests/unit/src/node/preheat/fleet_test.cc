@@ -55,9 +55,7 @@ class PreheatFleet : public ::testing::Test {
   tracker::Agents own_agents_;
   peers::test::ScriptedNodes nodes_;
   Duration silence_{};
-  bool is_founder_ = false;
-  Fleet fleet_{jobs_, own_agents_, nodes_, [this](const std::string&) { return silence_; },
-               [this] { return is_founder_; }};
+  Fleet fleet_{jobs_, own_agents_, nodes_, [this](const std::string&) { return silence_; }};
 };
 
 TEST_F(PreheatFleet, AJobGetsTheAgentsOfANodeThatHasJustGoneDown) {
@@ -111,13 +109,7 @@ TEST_F(PreheatFleet, ANodeThatWasNeverHeardCountsAsDownSinceThisOneStarted) {
   EXPECT_TRUE(completes());
 }
 
-TEST_F(PreheatFleet, ANewClusterWaitsForNoAgent) {
-  EXPECT_FALSE(run(fleet_.select({"all"})).value().open_patterns.empty());
-  is_founder_ = true;
-  EXPECT_TRUE(run(fleet_.select({"all"})).value().open_patterns.empty());
-}
-
-TEST_F(PreheatFleet, ARestartedClusterKnowsItsAgentsAfterOneHeartbeat) {
+TEST_F(PreheatFleet, AFreshClusterKnowsItsAgentsAfterOneHeartbeat) {
   nodes_.bodies["b"] = R"({"just_started": true})";
   start("all");
   clock_.advance(kHeartbeat);
