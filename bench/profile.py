@@ -1,19 +1,20 @@
 """Record the profile for profile-guided optimization. scripts/pgo builds the programs and then calls this."""
 
 import argparse
+import contextlib
 import itertools
 import os
 import subprocess
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
 from bench.clients import TRACKER_PORT, Clients, announce_body, escape
 from bench.clusters import REPOSITORIES, SHARDS, SPREAD_TAG, add_manifest, evict
-from tests.support.harness import Agent, Cluster, Node, random_bytes
+from tests.support.harness import Agent, Cluster, Node, Production, digest_of, random_bytes
 
 IMAGE_REPOSITORY = "bench/image"
 LAYER_SIZES = (100, 2000, 32_000, 600_000, 1_400_000, 6_000_000)  # on both sides of agent.direct_max
@@ -49,18 +50,27 @@ def train_lookups(clients: Clients, cluster: Cluster, seconds: float) -> None:
         print(f"{name}: {load(seconds=seconds / 2)['answers']} requests", flush=True)
 
 
-def transfer_image(cluster: Cluster, number: int) -> None:
-    layers = [os.urandom(size) for size in LAYER_SIZES]
-    _, digests = cluster.nodes[number % 3].push_image(IMAGE_REPOSITORY, f"v{number}", layers)
-
+def pull_everywhere(cluster: Cluster, repository: str, tag: str, layers: Sequence[bytes]) -> None:
     def pull(server: Node | Agent) -> None:
-        config = server.pull_manifest(IMAGE_REPOSITORY, f"v{number}").json()["config"]["digest"]
-        for digest in (config, *digests):
-            server.pull_blob(IMAGE_REPOSITORY, digest)
+        config = server.pull_manifest(repository, tag).json()["config"]["digest"]
+        for digest in (config, *map(digest_of, layers)):
+            server.pull_blob(repository, digest)
 
     servers: list[Node | Agent] = [*cluster.agents, *cluster.nodes]
     with ThreadPoolExecutor(len(servers)) as pool:
         list(pool.map(pull, servers))
+
+
+def transfer_image(cluster: Cluster, number: int) -> None:
+    layers = [os.urandom(size) for size in LAYER_SIZES]
+    cluster.nodes[number % 3].push_image(IMAGE_REPOSITORY, f"v{number}", layers)
+    pull_everywhere(cluster, IMAGE_REPOSITORY, f"v{number}", layers)
+
+
+def mirror_image(cluster: Production, number: int) -> None:
+    layers = [os.urandom(size) for size in LAYER_SIZES]
+    cluster.upstream.image(f"v{number}", layers)
+    pull_everywhere(cluster, "upstream/image", f"v{number}", layers)
 
 
 def transfer_large_blob(clients: Clients, cluster: Cluster, number: int) -> None:
@@ -77,22 +87,31 @@ def repeat(name: str, transfer: Callable[[int], None], seconds: float) -> None:
         transfer(number)
         if number >= 3 and time.monotonic() > deadline:  # at least one push to each node
             break
-    print(f"{name}: {number} pushed and pulled", flush=True)
+    print(f"{name}: {number} transferred", flush=True)
+
+
+@contextlib.contextmanager
+def recording[C: Cluster](cluster: C, counters: Path) -> Iterator[C]:
+    with cluster:
+        processes = [*cluster.agents, *cluster.nodes]
+        for process in processes:
+            process.environment["LLVM_PROFILE_FILE"] = str(counters / "%p.profraw")
+        yield cluster.start()
+        for process in processes:
+            status = process.stop()  # a process writes its counters when it exits
+            assert status == 0, f"{process.name} exited with status {status}"
 
 
 def train(kraken: str, clients: Clients, seconds: float, counters: Path) -> None:
-    with Cluster(kraken, nodes=3, agents=3, max_replica=2) as cluster:
-        processes = [*cluster.agents, *cluster.nodes]
-        for process in processes:
-            process.environment["LLVM_PROFILE_FILE"] = str(counters / f"{process.name}.profraw")
-        cluster.start()
+    with recording(Cluster(kraken, nodes=3, agents=3, max_replica=2), counters) as cluster:
         train_tags(clients, cluster, seconds)
         train_lookups(clients, cluster, seconds)
         repeat("images", partial(transfer_image, cluster), 2 * seconds)
         repeat("large blobs", partial(transfer_large_blob, clients, cluster), 2 * seconds)
-        for process in processes:
-            status = process.stop()  # a process writes its counters when it exits
-            assert status == 0, f"{process.name} exited with status {status}"
+    # The compiler optimizes for size what never ran, so TLS, permissions and upstreams need their turn.
+    with recording(Production(kraken, agents=3), counters) as secured:
+        repeat("images with TLS", partial(transfer_image, secured), 3 * seconds)
+        repeat("cold images", partial(mirror_image, secured), 3 * seconds)
 
 
 def main() -> None:
@@ -100,7 +119,7 @@ def main() -> None:
     parser.add_argument("--kraken", required=True, help="the instrumented binary")
     parser.add_argument("--build", required=True, type=Path, help="a build with http_rate, blob_push and blob_pull")
     parser.add_argument("--to", required=True, type=Path, help="the profile to write")
-    parser.add_argument("--seconds", type=float, default=4, help="the length of one tag load; all loads together take eleven times as long")
+    parser.add_argument("--seconds", type=float, default=4, help="the length of one tag load; all loads together take seventeen times as long")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="kraken-pgo-") as directory:
         os.environ["LLVM_PROFILE_FILE"] = os.devnull  # for the load generators, in case they are instrumented too
