@@ -186,6 +186,30 @@ def test_a_manual_cluster_is_adopted_with_its_settings(sandbox, deb):
     agent.run(f"curl -fsSL http://{node}:5000/install | bash")
 
 
+def test_a_cluster_with_generated_certificates_is_adopted(sandbox, deb):
+    *nodes, agent = boot(sandbox, deb, 4)
+    members = ", ".join(f"{node}: {{label: origin{number}, weight: 100}}" for number, node in enumerate(nodes))
+    sandbox.write("node.yaml", f"hashstate: {{{members}}}\nraft: {{shards: 16}}\ncluster: {{token: {'t' * 48}}}\n")
+    for host in (*nodes, agent):
+        sandbox.run(f"scp node.yaml {deb} {host}:")
+        host.run("sudo dpkg -i kraken_*.deb")
+    for node in nodes:
+        node.run("sudo sh -ec 'cp node.yaml /etc/kraken; systemctl start kraken-node'")
+    token = nodes[0].run("sudo kraken health --local --wait 60 >/dev/null; sudo kraken cert token --agents 2>/dev/null").strip()
+    agent.run(f"printf 'KRAKEN_JOIN={nodes[0]}:5000\\nKRAKEN_TOKEN={token}\\n' | sudo tee -a /etc/default/kraken; sudo systemctl start kraken-agent")
+
+    write_env(sandbox, nodes, NODE_CONFIG="node.yaml")
+    output = sandbox.run(DEPLOY, code=1)
+    assert "trusts another CA" in output and "remove cluster.token" in output
+    sandbox.run(f"""mkdir -p state/pki; sed -i /^cluster:/d node.yaml
+        ssh {nodes[0]} sudo tar -C /var/lib/kraken/tls -c ca.crt ca.key | tar -C state/pki -x; {DEPLOY}""")
+    assert [row["up"] for row in status(sandbox)["nodes"]] == [True] * 3
+    sandbox.run(f"""curl -fsS -o /dev/null --cacert state/pki/ca.crt https://{nodes[1]}:5000/v2/ -u admin:$(cat state/pki/admin.password)
+        mkdir files; echo text >files/a.txt
+        KRAKEN_CA=state/pki/ca.crt KRAKEN_CERT=state/pki/admin kraken push files {nodes[1]}:5000/team/file:v1""")
+    agent.run("sudo kraken pull localhost:16000/team/file:v1 pulled")
+
+
 def test_a_company_certificate_and_a_new_password(sandbox, deb):
     (node,) = boot(sandbox, deb, 1)
     sandbox.run(f"""echo {node} registry.test >>/etc/hosts

@@ -63,6 +63,9 @@ std::vector<std::string> obstacles(const Goal& goal, const HostGoal& host, const
     add(fmt::format(
         "its configuration was written by hand; to keep those settings, copy the file to this machine and set {} to it",
         is_node ? "NODE_CONFIG" : "AGENT_CONFIG"));
+  // Only nodes with certificates of their own send the token to each other, so a restarted one would be rejected.
+  if (facts.get("generated_tls") == "yes" && host.has_cluster_token)
+    add("it generated its certificates, which the deployment now issues; remove cluster.token from NODE_CONFIG");
   const std::string ca = facts.get("ca");
   if (!ca.empty() && !goal.ca.empty() && ca != goal.ca) {
     add("it trusts another CA; put that cluster's CA directory at state/pki");

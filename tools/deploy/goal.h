@@ -17,7 +17,10 @@ struct HostGoal {
   std::string started;  // checksum of the package and of the settings that need a restart
   std::vector<int> ports;
   bool has_own_settings = false;  // NODE_CONFIG or AGENT_CONFIG is set
-  void fields(this auto& s, auto each) { KR_REQUIRED(label, host, files, started, ports, has_own_settings) }
+  bool has_cluster_token = false;
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(label, host, files, started, ports, has_own_settings, has_cluster_token)
+  }
 };
 
 struct Goal {

@@ -258,6 +258,7 @@ class Renderer {
       return fail(Code::kInvalidArgument, "`access` in NODE_CONFIG contradicts ENABLE_AUTH={}; change one of them",
                   !is_open());
     goal.label = label;
+    goal.has_cluster_token = !node.cluster.token.empty();
     goal.ports = {node.raft.port,       node.admin.port,       node.proxy.port,   node.proxy.balanced_port,
                   node.origin.port,     node.origin.peer_port, node.tracker.port, node.tracker.balanced_port,
                   node.build_index.port};

@@ -31,6 +31,10 @@ facts() {
   local address state uid own holder node tls=$etc/tls
   [ "$role" = node ] || tls=/var/lib/kraken/agent/tls
   set +e
+  if [[ $role = node && ! -e $tls/ca.crt && -e /var/lib/kraken/tls/ca.key ]] && ! grep -q '^tls:' $etc/node.yaml; then
+    tls=/var/lib/kraken/tls
+    echo generated_tls=yes
+  fi
   echo "os=$(sed -n 's/^PRETTY_NAME=//p' /etc/os-release) on $(uname -m)"
   echo "architecture=$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')"
   echo "glibc=$(getconf GNU_LIBC_VERSION | cut -d ' ' -f 2)"

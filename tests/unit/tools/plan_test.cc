@@ -142,6 +142,13 @@ TEST_F(Rollout, RefusesUnfitHosts) {
   }
 }
 
+TEST_F(Rollout, RefusesATokenThatTheRunningNodesDoNotSend) {
+  overrides_["b"] = "generated_tls=yes";
+  EXPECT_THAT(steps(), ElementsAre());
+  goal_.nodes[1].has_cluster_token = true;
+  EXPECT_THAT(steps(), ElementsAre(HasSubstr("remove cluster.token")));
+}
+
 TEST_F(Rollout, OpensAClusterWithLoginsOnlyWhileItIsStopped) {
   goal_.is_open = true;
   EXPECT_THAT(steps(), ElementsAre());
