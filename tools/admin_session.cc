@@ -55,8 +55,9 @@ Result<http::Answer> AdminSession::send(api::Request request) const {
   if (sent) print_warning_of(*sent);
   if (!sent && sent.error().code == Code::kUnavailable && needs_admin_port)
     if (const auto login = saved_login(node.host, node.port); login && login->port != node.port)
-      sent.error().detail +=
-          fmt::format("; you logged in on port {}, but this command needs a node's admin port", login->port);
+      sent.error().detail += fmt::format(
+          "; this command needs a node's admin port, not port {} of your login. To use another node, pass --host",
+          login->port);
   return sent;
 }
 
@@ -68,11 +69,9 @@ Error AdminSession::with_remedy(Error error, const http::Answer& answer) const {
                 node.host, node.port, error.detail)};
   if (answer.status == 412) return {Code::kConflict, answer.body};
   if (answer.status == 404 && answer.body.starts_with("404 page not found"))
-    return {
-        Code::kUnsupported,
-        fmt::format(
-            "{} does not support this command; use --host to choose an upgraded node, with its admin or registry port",
-            node.host)};
+    return {Code::kUnsupported,
+            fmt::format("{}:{} does not serve this command; pass --host with the admin port of an upgraded node",
+                        node.host, node.port)};
   return with_cli_hints(std::move(error), answer, node.host);
 }
 

@@ -64,7 +64,7 @@ void report(const Error& error, std::string_view what) {
   log::flush();  // The reason comes last.
   for (std::string line; std::getline(lines, line);) fmt::print(stderr, "kraken: {}\n", quote_node(printable(line)));
   if (error.code == Code::kDenied && error.detail.contains("cannot verify the certificate"))
-    fmt::print(stderr, "kraken: if it has a private CA, pass that file with --ca\n");
+    fmt::print(stderr, "kraken: if it has a private CA, check that --ca or KRAKEN_CA names that file\n");
 }
 
 void flush_output() {

@@ -329,8 +329,11 @@ Outcome run_agent(const AgentArguments& arguments) {
     if (const auto joined = agent::enroll(config, enrollment, loops, pool); !joined)
       return failure(joined.error(), "the agent cannot join").exits_with(exit_code_of_joining(joined.error()));
   }
-  if (const auto files = net::check_tls_files(config.tls, "agent"); !files)
+  if (auto files = net::check_tls_files(config.tls, "agent"); !files) {
+    if (files.error().code == Code::kNotFound && agent::can_enroll(config))
+      files.error().detail += "; to enroll this agent, set KRAKEN_TOKEN to a token from `kraken cert token --agents`";
     return bad_configuration(files.error(), "tls");
+  }
   if (const auto files = agent::check_files(config); !files) return bad_configuration(files.error());
   auto opened = agent::Agent::open(config, loops, pool, enrollment);
   if (!opened) return failure(opened.error(), "agent " + config.agent.host);

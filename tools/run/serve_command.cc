@@ -129,7 +129,7 @@ Result<> check_ports_are_free(const Trial& trial, Caller& caller) {
         node.proxy.balanced_port})
     if (port != 0 && caller.accepts({kLoopback, port}, 1s))
       return fail(Code::kAlreadyExists, "port {} is in use; stop what listens there, or move {}", port,
-                  port == node.proxy.balanced_port ? "it with --port" : "all ports with --port-offset 100");
+                  port == node.proxy.balanced_port ? "it with --port" : "all ports with --port-offset");
   return {};
 }
 
