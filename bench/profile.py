@@ -123,8 +123,10 @@ def main() -> None:
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="kraken-pgo-") as directory:
         os.environ["LLVM_PROFILE_FILE"] = os.devnull  # for the load generators, in case they are instrumented too
-        train(arguments.kraken, Clients(arguments.build), arguments.seconds, Path(directory))
-        counters = list(Path(directory).glob("*.profraw"))
+        kraken, clients = os.path.abspath(arguments.kraken), Clients(arguments.build.absolute())
+        with contextlib.chdir(directory):  # A command that runs without the variable writes default_*.profraw there.
+            train(kraken, clients, arguments.seconds, Path(directory))
+        counters = list(Path(directory).glob("[0-9]*.profraw"))
         if not counters or not all(file.stat().st_size for file in counters):
             raise SystemExit(f"error: {arguments.kraken} wrote no profile, or an empty one; build it with the pgo preset")
         subprocess.run(["llvm-profdata-19", "merge", "--sparse", "-o", arguments.to, *counters], check=True)
