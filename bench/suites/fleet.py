@@ -67,6 +67,7 @@ SCENARIOS = (
     Scenario("16_tls", 16, 15, image.LAYERS, {"last": 1.15, "copies": 3.5}, is_secure=True),
     Scenario("cold_tls", 16, 15, image.LAYERS, {"last": 1.3, "copies": 4}, is_secure=True, store="upstream"),
     Scenario("16", 16, 30, image.LAYERS, {"last": 1.15, "copies": 3.5, "ingress": 1.05, "requests": 20}),
+    Scenario("fast_tls", 4, 400, [size * 6 for size in image.LAYERS], {"last": 1.25}, is_secure=True),
     Scenario("64", 64, 7, image.LAYERS, {"last": 1.15, "copies": 4, "ingress": 1.05}),
     *(Scenario(f"cold_{store}", 16, 30, image.LAYERS, {"last": 1.3, "copies": 4, "between_nodes": 2.5, "from_store": 1.05}, store=store) for store in ("upstream", "bucket")),
     Scenario("cold_64", 64, 7, image.LAYERS, {"last": 1.5}, store="upstream"),
