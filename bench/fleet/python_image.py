@@ -31,6 +31,8 @@ def files_of(packages: Iterable[str]) -> set[Path]:
     lines = subprocess.check_output(["dpkg", "--listfiles", *packages], text=True).splitlines()
     paths = {Path(line).parent.resolve() / Path(line).name for line in lines if line.startswith("/") and not line.startswith(LEFT_OUT)}
     paths = {path for path in paths if path.is_symlink() or path.is_file()}
+    # A compiler that was installed by hand may have pointed a library's link at its own, newer file.
+    paths |= {target for path in paths if ".so." in path.name and (target := path.resolve()).parent == path.parent and target.is_file()}
     return paths | {compiled for path in paths if path.suffix == ".py" for compiled in path.parent.glob(f"__pycache__/{path.stem}.*.pyc")}
 
 

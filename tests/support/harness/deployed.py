@@ -12,7 +12,7 @@ HOST = "127.0.0.1"
 
 
 def parse_yaml(text: str) -> dict[str, Any]:
-    import yaml  # only the production profile needs it; the benchmarks and the nemesis run without
+    import yaml  # only the production profile needs it; the nemesis runs without
 
     return yaml.safe_load(text)
 
