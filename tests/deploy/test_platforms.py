@@ -1,6 +1,7 @@
 """The packages on hosts other than Debian 12."""
 
 import subprocess
+import sys
 
 import pytest
 
@@ -19,7 +20,7 @@ def test_the_rpm_runs_on_glibc_2_34_and_finds_red_hats_cas(sandbox, build):
     hello_image(sandbox.directory / "root/image")
     pem = certificate(str(sandbox.directory), "upstream", "127.0.0.9", days=2)
     serve = f"from tests.support.harness.upstream import *; Upstream('127.0.0.9', 443, '{pem}').image('v1', [b'layer']); time.sleep(600)"
-    sandbox.start("upstream", f'python3 -B -c "{serve}"')
+    sandbox.start("upstream", f'{sys.executable} -B -c "{serve}"')
     sandbox.write("root/node.yaml", "raft: {shards: 2}\nregistry: {mirrors: [127.0.0.9]}")
     sandbox.run(f"""{ROOT}/scripts/package rpm --build {build} --to .
         rpm --root $PWD/root --install --nodeps --noscripts kraken-*.rpm
