@@ -107,16 +107,24 @@ class Model:
     def stored(self):
         return next(team["stored_bytes"] for team in self.site.report("usage", "churn/**")["teams"])
 
+    def settled_usage(self):
+        """A push passes through two nodes, and each reads the usage every two seconds."""
+        site, stored = self.site, self.stored()
+        if stored >= QUOTA:
+            wait_for(lambda: site.ask(site.node, "POST", "/v2/churn/app/blobs/uploads/", basic("replicator"), b"").status == 403, 10, "the node has the usage")
+        return stored
+
     def churn(self, _):
         """Pushes, deletes and restores multi-platform images, and frees their space only when that is the remedy."""
         site, login = self.site, basic("replicator")
         for action in self.chance.choices(["push", "delete", "undelete"], [5, 4, 1], k=12):
             if action == "push":
-                tag, before = f"b{len(self.builds)}", self.stored()
+                tag, before = f"b{len(self.builds)}", self.settled_usage()
                 self.builds.append(build := Build(tag, *self.chance.choices([1000, 90_000, 150_000], k=2)))
                 answer = site.push_build(login, "churn/app", tag, build)
                 self.outcomes["build", answer.status == 201] += 1
                 if answer.status == 201:
+                    assert before < QUOTA
                     self.live[tag] = build
                 elif b"unfinished pushes" in answer.body:
                     self.check_disk()
@@ -129,9 +137,7 @@ class Model:
                 self.deleted[tag] = self.live.pop(tag)
                 assert site.ask(site.node, "DELETE", f"/v2/churn/app/manifests/{self.deleted[tag].digest}", login).status == 202
             elif action == "undelete" and self.deleted:
-                tag, is_full = self.chance.choice(sorted(self.deleted)), self.stored() >= QUOTA
-                if is_full:  # each node reads the usage every two seconds
-                    wait_for(lambda: site.ask(site.node, "POST", "/v2/churn/app/blobs/uploads/", login, b"").status == 403, 10, "the node has the usage")
+                tag, is_full = self.chance.choice(sorted(self.deleted)), self.settled_usage() >= QUOTA
                 done = site.cli("repo", "undelete", f"churn/app:{tag}")
                 assert ("quota exceeded" in done.stderr) == is_full, done
                 if not is_full:
