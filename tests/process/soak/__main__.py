@@ -48,6 +48,7 @@ def soak(site, seconds):
         list(pool.map(repeat, intervals, intervals.values()))
     print(dict(load.counts))
     assert site.kraken == site.upgraded, "the run was too short for the upgrade"
+    assert 0 < site.rows()["pull"] <= 2 * load.counts["pulls"], "a pull adds at most two rows to its record"
     load.check()
     site.check()
     return usage.by_thirds(samples)

@@ -1,6 +1,7 @@
 """The cluster, and what its operators do to it."""
 
 import json
+import re
 import shutil
 import threading
 
@@ -72,8 +73,11 @@ class Site(Production):
         self.command("backup", "prune", "--yes")
 
     def rows(self):
-        """By column family, on the first node."""
-        return {family["family"]: family["rows"] for family in json.loads(self.command("inspect", "families", "-o", "json"))["families"]}
+        """By column family, on the first node. The record of hosts' pulls, in the family `manifest`, counts separately."""
+        rows = {family["family"]: family["rows"] for family in json.loads(self.command("inspect", "families", "-o", "json"))["families"]}
+        keys = re.findall(r"^manifest .*", self.command("inspect", "dump", "manifest", "--no_value"), re.MULTILINE)
+        pulls = sum(bool(re.search(r' pulled by "| pull \d+$', key)) for key in keys)
+        return rows | {"manifest": len(keys) - pulls, "pull": pulls}
 
     def check(self):
         self.back_up()

@@ -50,7 +50,7 @@ def sample(site):
         usage[f"{role} disk, MB"] = max(megabytes(process.folder) for process in processes)
     usage["backups, MB"] = megabytes(f"{site.folder}/backups")
     rows = site.rows()
-    usage["rows"] = sum(rows.values()) - rows["raft"]  # the log is compacted by size
+    usage["rows"] = sum(rows.values()) - rows["raft"] - rows["pull"]  # the log is compacted by size, and pulls stay for 30 days
     return usage | {f"  {family} rows": count for family, count in ({"all": sum(rows.values())} | rows).items()}
 
 
