@@ -172,7 +172,8 @@ net::Task<hdfs_json::Status> HdfsService::status(std::string path) {
 }
 
 net::Task<hdfs_json::Listing> HdfsService::listing(std::string path, std::string after) {
-  auto text = co_await ask({.operation = "LISTSTATUS_BATCH", .path = path, .query = {{"startAfter", after}}});
+  // The REST guide writes startAfter, which Hadoop 3.5 ignores.
+  auto text = co_await ask({.operation = "LISTSTATUS_BATCH", .path = path, .query = {{"startafter", after}}});
   // Old servers do not know this. There a folder comes whole.
   if (!text && text.error().code == Code::kInvalidArgument)
     text = co_await ask({.operation = "LISTSTATUS", .path = std::move(path)});

@@ -2,7 +2,7 @@
 """Runs a command beside an HDFS of Hadoop's own: hdfs.py -- COMMAND...
 
 KRAKEN_TEST_HDFS and KRAKEN_TEST_HDFS_USER tell the command where it is. The exit code is the command's. It needs Java
-11 or later and Maven (apt-get install default-jdk-headless maven); Hadoop comes from Maven Central into the folder
+25 and Maven; Hadoop comes from Maven Central into the folder
 `build`, once for all runs."""
 
 import fcntl
@@ -14,7 +14,7 @@ import tempfile
 import time
 from pathlib import Path
 
-HADOOP = "3.4.1"
+HADOOP = "3.5.0"
 JAXB = "2.3.1"  # which Java had until 11
 COPY = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"
 STARTS_WITHIN = 120.0

@@ -134,7 +134,7 @@ class NameNode(Node):
             case "GET LISTSTATUS":
                 self.say(200, {"FileStatuses": {"FileStatus": tree.listing(self.name)}})
             case "GET LISTSTATUS_BATCH" if self.user != "old":
-                rest = [entry for entry in tree.listing(self.name) if entry["pathSuffix"] > self.query.get("startAfter", "") or not entry["pathSuffix"]]
+                rest = [entry for entry in tree.listing(self.name) if entry["pathSuffix"] > self.query.get("startafter", "") or not entry["pathSuffix"]]
                 part = {"FileStatuses": {"FileStatus": rest[:LISTED]}}
                 self.say(200, {"DirectoryListing": {"partialListing": part, "remainingEntries": max(0, len(rest) - LISTED)}})
             case "PUT MKDIRS":
