@@ -119,6 +119,7 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
   /// As in NodeHealth.
   MonotonicTime heard() const { return requests_.health().heard(); }
   Duration silence() const { return requests_.health().silence(system_clock().monotonic()); }
+  bool seems_down() const { return requests_.health().suggests_outage(system_clock().monotonic()); }
   /// Whether not even a probe gets a response.
   net::Task<bool> is_down();
   net::Task<std::string> blob(std::string ns, Digest digest, std::uint64_t bytes_max) override;

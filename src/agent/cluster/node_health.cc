@@ -68,12 +68,18 @@ Duration NodeHealth::late_after(const Node& node, MonotonicTime now) const {
   const std::scoped_lock lock(mutex_);
   const Record record = find({node.host, node.port});
   if (heard_ + kDownAfter <= now) return {};
-  return 3 * (record.heard + kDownAfter > now ? record.latency : latency_);
+  return kLateFactor * (record.heard + kDownAfter > now ? record.latency : latency_);
 }
 
 Duration NodeHealth::silence(MonotonicTime now) const {
   const std::scoped_lock lock(mutex_);
   return now - silent_since_.value_or(now);
+}
+
+bool NodeHealth::suggests_outage(MonotonicTime now) const {
+  const std::scoped_lock lock(mutex_);
+  const Duration late = heard_ + kDownAfter > now ? kLateFactor * latency_ : Duration();
+  return now - silent_since_.value_or(now) >= std::clamp(late, kPeersAfter, kStuckAfter);
 }
 
 MonotonicTime NodeHealth::heard() const {

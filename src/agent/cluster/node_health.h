@@ -47,6 +47,9 @@ class NodeHealth {
   /// A multiple of its recent latency, or else of another node's. Zero if none is known.
   Duration late_after(const Node& node, MonotonicTime now) const;
   Duration silence(MonotonicTime now) const;
+  /// Whether to request blobs from peers as well. Each such peer probes the nodes, which would deepen an overload. So
+  /// the silence must also be long for the nodes' recent latency.
+  bool suggests_outage(MonotonicTime now) const;
   /// The last response of any node, or of one. MonotonicTime::min(): there was none.
   MonotonicTime heard() const;
   MonotonicTime heard(const Node& node) const;
@@ -57,6 +60,7 @@ class NodeHealth {
  private:
   static constexpr Backoff kDemotion{std::chrono::seconds(5), std::chrono::minutes(1)};
   static constexpr double kHedgesMax = 4;
+  static constexpr int kLateFactor = 3;
 
   struct Record {
     State state = State::kUp;

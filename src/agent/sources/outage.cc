@@ -31,7 +31,7 @@ net::Task<OpenedBlob> or_during_outage(Cluster& cluster, net::Task<OpenedBlob> t
     scope.spawn("agent.ask_peers", ask_peers(search, std::move(without_nodes)));
   };
   const auto is_worth_waiting = [&] {
-    if (cluster.silence() >= NodeHealth::kPeersAfter) begin_search();
+    if (cluster.seems_down()) begin_search();
     return !search->download;
   };
   auto opened = co_await net::while_alive(is_worth_waiting, std::move(through_nodes), {});

@@ -50,6 +50,24 @@ TEST(NodeHealth, SilenceCountsOnlyWhileRequestsWait) {
   EXPECT_EQ(health.late_after({"a", 1}, 1min), 0s);
 }
 
+TEST(NodeHealth, SlowNodesMayBeSilentForLongerBeforePeersAreAsked) {
+  struct Case {
+    Duration latency;
+    Duration idle;  // between that response and the next request
+    Duration silence;
+  };
+  for (const auto& [latency, idle, silence] :
+       {Case{10ms, 0s, 1500ms}, Case{1s, 0s, 3s}, Case{4s, 0s, 5s}, Case{4s, 1min, 1500ms}}) {
+    NodeHealth health;
+    health.responded({"a", 1}, latency, 1h);
+    const MonotonicTime sent = 1h + idle;
+    EXPECT_FALSE(health.suggests_outage(sent + 10s)) << "no request waits";
+    health.sent(sent);
+    EXPECT_FALSE(health.suggests_outage(sent + silence - 1ms));
+    EXPECT_TRUE(health.suggests_outage(sent + silence));
+  }
+}
+
 TEST(NodeHealth, HedgesAreATenthOfTheResponses) {
   NodeHealth health;
   int hedges = 0;
