@@ -5,6 +5,7 @@
 
 #include "src/base/backoff.h"
 #include "src/base/text.h"
+#include "src/core/repository_pattern.h"
 #include "src/net/each.h"
 #include "src/node/catalog/lookup.h"
 #include "src/node/catalog/ownership.h"
