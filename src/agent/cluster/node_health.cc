@@ -68,7 +68,7 @@ Duration NodeHealth::late_after(const Node& node, MonotonicTime now) const {
   const std::scoped_lock lock(mutex_);
   const Record record = find({node.host, node.port});
   if (heard_ + kDownAfter <= now) return {};
-  return kLateFactor * (record.heard + kDownAfter > now ? record.latency : latency_);
+  return 3 * (record.heard + kDownAfter > now ? record.latency : latency_);
 }
 
 Duration NodeHealth::silence(MonotonicTime now) const {
@@ -77,9 +77,8 @@ Duration NodeHealth::silence(MonotonicTime now) const {
 }
 
 bool NodeHealth::suggests_outage(MonotonicTime now) const {
-  const std::scoped_lock lock(mutex_);
-  const Duration late = heard_ + kDownAfter > now ? kLateFactor * latency_ : Duration();
-  return now - silent_since_.value_or(now) >= std::clamp(late, kPeersAfter, kStuckAfter);
+  const Node any{};  // has no latency of its own
+  return silence(now) >= std::clamp(late_after(any, now), kPeersAfter, kStuckAfter);
 }
 
 MonotonicTime NodeHealth::heard() const {

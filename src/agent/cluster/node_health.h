@@ -60,7 +60,6 @@ class NodeHealth {
  private:
   static constexpr Backoff kDemotion{std::chrono::seconds(5), std::chrono::minutes(1)};
   static constexpr double kHedgesMax = 4;
-  static constexpr int kLateFactor = 3;
 
   struct Record {
     State state = State::kUp;
