@@ -31,6 +31,9 @@ def test_a_failing_upstream_is_reported_while_other_pulls_work(cluster: Producti
 
     wait_healthy(cluster)
     cluster.upstream.fault = "limited"
+    assert agent.registry("GET", "/v2/upstream/app/tags/list").status == 503
+    assert agent.pull_manifest("team-a/app", "v1").status == 200
+    assert counted(agent, "failed") == 0, "a tag list is no pull"
     check_fault(cluster.nodes, [pull])
     status = cluster.run("status")
     assert status.returncode == 4 and "pulls are failing" in status.stdout.splitlines()[0], status.stdout
