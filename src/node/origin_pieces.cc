@@ -1,7 +1,7 @@
 #include "src/node/origin_pieces.h"
 
 #include "src/node/blobs/reading/piece_hashes.h"
-#include "src/node/blobs/reading/reader.h"
+#include "src/node/blobs/backends/reader.h"
 #include "src/node/blobs/upkeep/replicas.h"
 
 

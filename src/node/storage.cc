@@ -9,7 +9,7 @@
 #include "src/core/repository_pattern.h"
 #include "src/node/blob_disk_watch.h"
 #include "src/node/blobs/backends/backend_cache.h"
-#include "src/node/blobs/reading/reader.h"
+#include "src/node/blobs/backends/reader.h"
 #include "src/node/upkeep/protection.h"
 #include "src/registry/oci/answers.h"
 

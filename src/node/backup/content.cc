@@ -4,7 +4,7 @@
 
 #include "consensus/group/node.h"
 #include "src/api/admin.h"
-#include "src/node/blobs/reading/reader.h"
+#include "src/node/blobs/backends/reader.h"
 #include "src/node/blobs/receiving/uploads.h"
 #include "src/node/peers/nodes.h"
 #include "src/node/replication/content.h"

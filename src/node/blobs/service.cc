@@ -2,7 +2,7 @@
 
 #include "src/node/blobs/counters.h"
 #include "src/node/blobs/reading/describer.h"
-#include "src/node/blobs/reading/reader.h"
+#include "src/node/blobs/backends/reader.h"
 #include "src/node/blobs/upkeep/collector.h"
 #include "src/node/blobs/upkeep/placement.h"
 #include "storage/backend/backends.h"

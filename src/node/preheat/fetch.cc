@@ -1,7 +1,7 @@
 #include "src/node/preheat/fetch.h"
 
 #include "src/node/blobs/backends/backend_cache.h"
-#include "src/node/blobs/reading/reader.h"
+#include "src/node/blobs/backends/reader.h"
 #include "src/node/blobs/upkeep/placement.h"
 
 namespace kraken::preheat {

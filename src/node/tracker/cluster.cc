@@ -4,7 +4,7 @@
 
 #include "src/node/blobs/backends/backend_cache.h"
 #include "src/node/blobs/reading/describer.h"
-#include "src/node/blobs/reading/reader.h"
+#include "src/node/blobs/backends/reader.h"
 #include "src/net/deadline.h"
 
 namespace kraken::tracker {

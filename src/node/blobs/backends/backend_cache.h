@@ -1,6 +1,6 @@
 #pragma once
 // The nodes' disks as a cache of the backends: write-back and fetching (backed.cc, backend_fetch.cc,
-// reading/growing.cc), eviction (evict.cc) and membership (members.cc). Threads: any loop.
+// growing.cc), eviction (evict.cc) and membership (members.cc). Threads: any loop.
 
 #include <map>
 #include <mutex>

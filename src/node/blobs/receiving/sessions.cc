@@ -426,4 +426,22 @@ std::optional<std::string> Uploads::session_owner(const UploadId& id) const {
   return std::nullopt;
 }
 
+Result<std::shared_ptr<Session>> Uploads::find_push(const Repository& repository, const Digest& digest) const {
+  const MonotonicTime given_up = system_clock().monotonic() - kPusherSilenceMax;
+  const std::scoped_lock lock(mutex_);
+  // A client that lost its connection begins anew, and leaves the old upload behind.
+  std::shared_ptr<Session> newest;
+  for (const auto& session : placed_) {
+    if (session->hints.digest != digest || session->hints.repository != repository) continue;
+    if (session->hints.origin != UploadHints::Origin::kPush) continue;
+    if (!session->busy && session->touched < given_up) continue;
+    if (!newest || std::pair(session->busy, session->touched) > std::pair(newest->busy, newest->touched))
+      newest = session;
+  }
+  if (!newest) return fail(Code::kNotFound, "blob {} is not being pushed to this node", digest.str());
+  if (newest->hints.bytes.value_or(0) == 0 || newest->received == 0)
+    return fail(Code::kPending, "{} is being pushed", digest.str());
+  return newest;
+}
+
 }  // namespace kraken::blobs

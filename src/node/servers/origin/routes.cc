@@ -8,7 +8,7 @@
 #include "src/base/hex.h"
 #include "src/base/number.h"
 #include "src/node/blobs/endpoints.h"
-#include "src/node/blobs/reading/reader.h"
+#include "src/node/blobs/backends/reader.h"
 #include "src/node/blobs/upkeep/collector.h"
 #include "src/node/blobs/upkeep/replicas.h"
 #include "src/registry/content/sender.h"

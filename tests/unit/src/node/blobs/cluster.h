@@ -22,7 +22,7 @@
 #include "src/api/uber.h"
 #include "src/base/file.h"
 #include "src/node/blobs/endpoints.h"
-#include "src/node/blobs/reading/reader.h"
+#include "src/node/blobs/backends/reader.h"
 #include "src/node/blobs/receiving/uploads.h"
 #include "src/node/blobs/service.h"
 #include "src/node/blobs/upkeep/placement.h"

@@ -1,4 +1,4 @@
-#include "src/node/blobs/reading/passed.h"
+#include "src/node/blobs/backends/passed.h"
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
-#include "src/node/blobs/reading/reader.h"
+#include "src/node/blobs/backends/reader.h"
 
-#include "src/node/blobs/reading/passed.h"
+#include "src/node/blobs/backends/passed.h"
 #include "src/node/metadata/lost.h"
 
 namespace kraken::blobs {
