@@ -1,5 +1,6 @@
 #include "src/net/manual_clock.h"
 
+#include <boost/asio/co_spawn.hpp>
 #include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
@@ -40,6 +41,16 @@ ManualClock* ManualClock::current() { return current_clock; }
 
 void ManualClock::advance(Duration duration) {
   advance_until([] { return false; }, duration);
+}
+
+Result<> ManualClock::run(const Executor& loop, Task<> task, Duration limit) {
+  std::optional<Result<>> result;
+  std::optional<std::exception_ptr> ended;
+  boost::asio::co_spawn(loop, detail::quiet(std::move(task), result),
+                        [&ended](std::exception_ptr exception) { ended = exception; });
+  const bool ended_within_limit = advance_until([&] { return ended.has_value(); }, limit);
+  KR_ASSERT(ended_within_limit);
+  return detail::outcome(*ended, std::move(result));
 }
 
 bool ManualClock::advance_until(const std::function<bool()>& done, Duration limit) {

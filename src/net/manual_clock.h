@@ -38,15 +38,12 @@ class ManualClock final : public Clock {
   /// Stops as soon as `done`, which is called while everything is idle. False if `limit` passed first.
   bool advance_until(const std::function<bool()>& done, Duration limit);
   /// Like block_on, but advances while the task waits. REQUIRES: it ends within `limit`.
+  Result<> run(const Executor& loop, Task<> task, Duration limit = std::chrono::hours(24));
   template <class T>
   Result<T> run(const Executor& loop, Task<T> task, Duration limit = std::chrono::hours(24)) {
-    std::optional<Result<T>> result;
-    std::optional<std::exception_ptr> ended;
-    boost::asio::co_spawn(loop, detail::quiet(std::move(task), result),
-                          [&ended](std::exception_ptr exception) { ended = exception; });
-    const bool ended_within_limit = advance_until([&] { return ended.has_value(); }, limit);
-    KR_ASSERT(ended_within_limit);
-    return detail::outcome(*ended, std::move(result));
+    std::optional<T> value;
+    KR_CHECK(run(loop, detail::keep(std::move(task), value), limit));
+    return *std::move(value);
   }
 
   /// Wraps a job for a thread that is no loop, so that time stands still until the job is destroyed.

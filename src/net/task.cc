@@ -1,7 +1,10 @@
 #include "src/net/task.h"
 
+#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/error.hpp>
 #include <boost/asio/post.hpp>
+
+#include <future>
 
 #include "src/net/timer.h"
 
@@ -45,6 +48,31 @@ Task<void> yield() {
   auto executor = co_await asio::this_coro::executor;
   co_await asio::post(executor, asio::use_awaitable);
   co_return Result<>{};
+}
+
+asio::awaitable<void> detail::quiet(Task<> task, std::optional<Result<>>& out) {
+  co_await asio::this_coro::throw_if_cancelled(false);
+  out = co_await std::move(task);
+}
+
+Result<> detail::outcome(std::exception_ptr exception, std::optional<Result<>> result) {
+  if (!exception) return *std::move(result);
+  try {
+    std::rethrow_exception(exception);
+  } catch (const boost::system::system_error& error) {
+    if (error.code() == asio::error::operation_aborted) return fail(Code::kCancelled, "cancelled");
+    throw;
+  }
+}
+
+Result<> block_on(Executor executor, Task<> task) {
+  std::optional<Result<>> result;
+  std::promise<std::exception_ptr> ended;
+  auto future = ended.get_future();
+  asio::co_spawn(executor, detail::quiet(std::move(task), result),
+                 [&ended](std::exception_ptr exception) { ended.set_value(exception); });
+  auto exception = future.get();
+  return detail::outcome(exception, std::move(result));
 }
 
 }  // namespace kraken::net

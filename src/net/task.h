@@ -38,6 +38,7 @@ Task<void> yield();
 
 /// Runs `task` on `executor` and waits for it on the calling thread, which must not be a loop. For main and tests.
 /// An exception of the task is rethrown.
+Result<> block_on(Executor executor, Task<> task);
 template <class T>
 Result<T> block_on(Executor executor, Task<T> task);
 

@@ -1,13 +1,14 @@
 #pragma once
 // The templates of task.h.
+//
+// Asio's co_spawn takes seconds to compile. So whatever starts a coroutine is written once, for Task<>, in a .cc file,
+// and its template for other types only carries the value past it with `keep`.
 
 #include <boost/asio/as_tuple.hpp>
-#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
 #include <exception>
-#include <future>
 #include <optional>
 
 #include "src/net/task.h"
@@ -21,35 +22,27 @@ namespace detail {
 
 /// Every coroutine thread starts with this frame: after a cancellation awaits go on giving values instead of throwing.
 /// The result goes to `out`, which outlives the task, because Asio could only carry what has a default.
-template <class T>
-boost::asio::awaitable<void> quiet(Task<T> task, std::optional<Result<T>>& out) {
-  co_await boost::asio::this_coro::throw_if_cancelled(false);
-  out = co_await std::move(task);
-}
+boost::asio::awaitable<void> quiet(Task<> task, std::optional<Result<>>& out);
 
 /// What a finished coroutine gave. An aborted start is kCancelled; any other exception goes on.
+Result<> outcome(std::exception_ptr exception, std::optional<Result<>> result);
+
+/// Runs `task` and moves its value to `value`, which outlives the task.
 template <class T>
-Result<T> outcome(std::exception_ptr exception, std::optional<Result<T>> result) {
-  if (!exception) return *std::move(result);
-  try {
-    std::rethrow_exception(exception);
-  } catch (const boost::system::system_error& error) {
-    if (error.code() == boost::asio::error::operation_aborted) return fail(Code::kCancelled, "cancelled");
-    throw;
-  }
+Task<> keep(Task<T> task, std::optional<T>& value) {
+  auto result = co_await std::move(task);
+  if (!result) co_return std::unexpected(std::move(result).error());
+  value.emplace(*std::move(result));
+  co_return Result<>();
 }
 
 }  // namespace detail
 
 template <class T>
 Result<T> block_on(Executor executor, Task<T> task) {
-  std::optional<Result<T>> result;
-  std::promise<std::exception_ptr> ended;
-  auto future = ended.get_future();
-  boost::asio::co_spawn(executor, detail::quiet(std::move(task), result),
-                        [&ended](std::exception_ptr exception) { ended.set_value(exception); });
-  auto exception = future.get();
-  return detail::outcome(exception, std::move(result));
+  std::optional<T> value;
+  KR_CHECK(block_on(std::move(executor), detail::keep(std::move(task), value)));
+  return *std::move(value);
 }
 
 }  // namespace kraken::net

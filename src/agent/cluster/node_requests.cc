@@ -8,7 +8,7 @@
 #include "src/base/log.h"
 #include "src/core/agent_policy.h"
 #include "src/core/cluster_header.h"
-#include "src/net/while_alive.h"
+#include "src/net/deadline.h"
 
 namespace kraken::agent {
 

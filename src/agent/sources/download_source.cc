@@ -2,7 +2,6 @@
 
 #include "src/base/log.h"
 #include "src/net/deadline.h"
-#include "src/net/while_alive.h"
 
 namespace kraken::agent {
 namespace {

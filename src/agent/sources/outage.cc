@@ -2,7 +2,7 @@
 
 #include "src/net/event.h"
 #include "src/net/scope.h"
-#include "src/net/while_alive.h"
+#include "src/net/deadline.h"
 
 namespace kraken::agent {
 namespace {
