@@ -12,7 +12,7 @@ using Time = SteadyClock::time_point;
 
 constexpr std::size_t kWritesMax = 1u << 20;
 
-SteadyClock::duration of(double seconds) {
+SteadyClock::duration duration_of(double seconds) {
   return std::chrono::duration_cast<SteadyClock::duration>(std::chrono::duration<double>(seconds));
 }
 
@@ -28,7 +28,7 @@ class Probe {
   int run() {
     // Every key once before the fault: sessions are open and connections stand, as under any traffic.
     const Time start = SteadyClock::now();
-    const Time before = start + of(options_.after);
+    const Time before = start + duration_of(options_.after);
     std::vector<bool> warm(options_.keys.keys);
     std::size_t cold = warm.size();
     const auto warmed = [&](std::uint64_t write, bool good) {
@@ -38,7 +38,7 @@ class Probe {
       --cold;
     };
     while (SteadyClock::now() < before || cold > 0) {
-      if (SteadyClock::now() > before + of(options_.timeout)) {
+      if (SteadyClock::now() > before + duration_of(options_.timeout)) {
         std::fprintf(stderr, "probe: %zu keys could not be written before the fault\n", cold);
         return 1;
       }
@@ -50,7 +50,7 @@ class Probe {
       return 1;
     }
     std::size_t missing = written_.size();
-    while (missing > 0 && SteadyClock::now() < *fault_ + of(options_.timeout)) {
+    while (missing > 0 && SteadyClock::now() < *fault_ + duration_of(options_.timeout)) {
       round([&](std::uint64_t write, bool good) {
         const Write& one = writes_[write];
         if (!good) ++refused_;
@@ -72,7 +72,7 @@ class Probe {
       writes_.push_back({.key = key, .sent = SteadyClock::now()});
       door_.send((rounds_ + key) % options_.to.size(), key, writes_.size() - 1);
     }
-    door_.wait(began + of(options_.period_ms / 1e3), answered);
+    door_.wait(began + duration_of(options_.period_ms / 1e3), answered);
   }
 
   int print(std::size_t missing) const {

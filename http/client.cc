@@ -28,8 +28,8 @@ using Lease = LoopPool::Lease;
 namespace {
 
 constexpr std::size_t kHeadBytesMax = 64 * 1024;
-constexpr std::size_t kHeadReadBytes = 2048;
-constexpr std::size_t kBodyInHeadBytes = 16 * 1024;
+constexpr std::size_t kResponseHeadReadBytes = 2048;
+constexpr std::size_t kRequestBodyInHeadBytes = 16 * 1024;
 constexpr std::size_t kSourceBytes = 256 * 1024;
 constexpr std::uint64_t kFileStepBytes = 8 << 20;  // between two looks for an early answer
 constexpr Duration kEarlyAnswerTimeout = std::chrono::seconds(2);
@@ -67,7 +67,7 @@ net::Task<bool> has_answer(ClientConnection& connection) {
   constexpr std::string_view kInterim = "HTTP/1.1 1";
   auto& wire = connection.wire;
   if (has_input(connection)) {
-    auto room = wire.in.prepare(kHeadReadBytes);
+    auto room = wire.in.prepare(kResponseHeadReadBytes);
     KR_CO_TRY(const auto n, co_await net::read_some(wire.stream, room, &wire.watchdog));
     wire.in.commit(n);
   }
@@ -95,7 +95,7 @@ net::Task<bool> is_answered_before_body(ClientConnection& connection) {
       continue;
     }
     if (text.size() >= kHeadBytesMax) co_return fail(Code::kProtocol, "the response headers are too large");
-    auto room = wire.in.prepare(kHeadReadBytes);
+    auto room = wire.in.prepare(kResponseHeadReadBytes);
     const auto n = co_await net::read_some(wire.stream, room, &wire.watchdog);
     if (!n && n.error().code == Code::kDeadlineExceeded) co_return false;
     if (!n) co_return std::unexpected(n.error());
@@ -341,7 +341,7 @@ net::Task<void> ClientImpl::send_request(const ClientRequest& request, ClientCon
   }
   if (const auto* text = std::get_if<std::string>(&request.body)) {
     net::Pieces pieces;
-    if (text->size() <= kBodyInHeadBytes)
+    if (text->size() <= kRequestBodyInHeadBytes)
       wire.out += *text;
     else
       pieces.second = *text;
@@ -400,7 +400,7 @@ net::Task<void> ClientImpl::receive_head(ClientResponse::Impl& response, Duratio
       if (header_bytes + wire.in.size() >= kHeadBytesMax) co_return fail(Code::kProtocol, "the response headers are too large");
       break;
     }
-    auto room = wire.in.prepare(kHeadReadBytes);
+    auto room = wire.in.prepare(kResponseHeadReadBytes);
     KR_CO_TRY(const auto n, co_await net::read_some(wire.stream, room, &wire.watchdog));
     wire.in.commit(n);
     anything_received = true;
@@ -411,7 +411,7 @@ net::Task<ClientResponse> ClientImpl::exchange(const ClientRequest& request, Lea
   bool early = false;
   auto timeout = request.timeout;
   const MonotonicTime began = net::steady_now();
-  const bool is_short = std::holds_alternative<std::string>(request.body) && length_of(request) <= kBodyInHeadBytes;
+  const bool is_short = std::holds_alternative<std::string>(request.body) && length_of(request) <= kRequestBodyInHeadBytes;
   lease.connection->limit_unacknowledged(lease.connection->reused && is_short ? kUnacknowledgedMax : Duration::zero());
   auto sent = co_await send_request(request, *lease.connection, early);
   if (!sent) {
@@ -509,7 +509,7 @@ net::Task<std::string> ClientResponse::read_line(std::size_t bytes_max) {
     text.erase(0, text.find_first_not_of('\n'));
     if (const std::size_t end = text.find('\n', searched); end != std::string::npos) co_return std::exchange(text, text.substr(end)).substr(0, end);
     searched = text.size();
-    text.resize(searched + kBodyInHeadBytes);
+    text.resize(searched + kRequestBodyInHeadBytes);
     const auto n = co_await read(std::span(text).subspan(searched));
     text.resize(searched + n.value_or(0));
     KR_CO_CHECK(n);

@@ -37,8 +37,8 @@ std::string tolerated(std::string_view text) {
   return out;
 }
 
-std::string text_of(urls::pct_string_view part) { return {part.data(), part.size()}; }
-std::string query_of(const urls::url_view& url) { return url.has_query() ? "?" + text_of(url.encoded_query()) : ""; }
+std::string encoded_text(urls::pct_string_view part) { return {part.data(), part.size()}; }
+std::string query_of(const urls::url_view& url) { return url.has_query() ? "?" + encoded_text(url.encoded_query()) : ""; }
 
 /// Go leaves these unescaped in a segment of a path.
 constexpr auto kSegmentChars = urls::unreserved_chars + urls::grammar::lut_chars("$&+=:@");
@@ -109,9 +109,9 @@ Result<Url> parse_url(std::string_view text) {
   if (url->has_userinfo()) return fail(Code::kInvalidArgument, "the URL must not contain a username or password");
 
   Url out{.scheme = is_https ? "https" : "http",
-          .host = text_of(url->encoded_host_address()),
+          .host = encoded_text(url->encoded_host_address()),
           .port = static_cast<std::uint16_t>(is_https ? 443 : 80),
-          .target = (url->encoded_path().empty() ? "/" : text_of(url->encoded_path())) + query_of(*url)};
+          .target = (url->encoded_path().empty() ? "/" : encoded_text(url->encoded_path())) + query_of(*url)};
   if (out.host.starts_with(kHostMark)) out.host.erase(0, 1);
   if (!out.target.starts_with('/')) return invalid("malformed host or port");
   if (out.host.empty() || out.host.contains('%')) return invalid("missing or malformed host");
@@ -134,7 +134,7 @@ Result<Url> resolve(const Url& base, std::string_view reference) {
   if (escaped.empty()) return base;
 
   std::filesystem::path path = base.target.substr(0, base.target.find('?'));
-  if (!url->encoded_path().empty()) path.replace_filename(text_of(url->encoded_path()));
+  if (!url->encoded_path().empty()) path.replace_filename(encoded_text(url->encoded_path()));
   if (std::ranges::any_of(path, [](const auto& part) { return part == "." || part == ".."; }))
     path = path.lexically_normal();
   return Url{base.scheme, base.host, base.port, path.string() + query_of(*url)};

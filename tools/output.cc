@@ -55,9 +55,10 @@ std::size_t unfinished_bytes(std::string_view text) {
 
 void escape_output() {
   static std::array<char, 1 << 20> buffer;
-  [[clang::no_destroy]] static EscapedStream output{STDOUT_FILENO}, errors{STDERR_FILENO};
-  replace_stream(stdout, &output);
-  replace_stream(stderr, &errors);
+  static auto* const output = new EscapedStream{STDOUT_FILENO};
+  static auto* const errors = new EscapedStream{STDERR_FILENO};
+  replace_stream(stdout, output);
+  replace_stream(stderr, errors);
   std::setvbuf(stdout, buffer.data(), ::isatty(STDOUT_FILENO) != 0 ? _IOLBF : _IOFBF, buffer.size());
   std::setvbuf(stderr, nullptr, _IONBF, 0);
 }

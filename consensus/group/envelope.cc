@@ -10,7 +10,7 @@
 namespace kraken::group {
 namespace {
 
-constexpr std::uint8_t kVersion = 1;
+constexpr std::uint8_t kEnvelopeVersion = 1;
 constexpr std::size_t kHeadBytes = 58;  // in front of the command
 
 }  // namespace
@@ -34,7 +34,7 @@ Incarnation Incarnation::from(std::string_view raw) {
 
 std::string encode(const Envelope& envelope) {
   Writer out(kHeadBytes + envelope.command.size());
-  out.u8(kVersion).u8(static_cast<std::uint8_t>(envelope.kind));
+  out.u8(kEnvelopeVersion).u8(static_cast<std::uint8_t>(envelope.kind));
   out.u64(static_cast<std::uint64_t>(envelope.advance.count()));
   out.raw(envelope.stamp.incarnation.view()).u64(envelope.stamp.boot_epoch).u64(envelope.stamp.session);
   out.u64(envelope.stamp.sequence).u64(envelope.stamp.low).raw(envelope.command);
@@ -45,7 +45,7 @@ Result<Envelope> decode_envelope(std::string_view bytes) {
   Reader in(bytes);
   Envelope envelope;
   const std::uint8_t version = in.u8();
-  if (in.ok() && version != kVersion) return fail(Code::kUnsupported, "log entry: unsupported version {} (this binary uses {})", version, kVersion);
+  if (in.ok() && version != kEnvelopeVersion) return fail(Code::kUnsupported, "log entry: unsupported version {} (this binary uses {})", version, kEnvelopeVersion);
   const std::uint8_t kind = in.u8();
   const std::uint64_t advance = in.u64();
   const std::string_view incarnation = in.raw(16);

@@ -9,13 +9,13 @@
 namespace kraken::group {
 namespace {
 
-constexpr std::uint8_t kVersion = 3;
+constexpr std::uint8_t kIdentityVersion = 3;
 
 std::string key(char what) { return kv::shard_prefix(kv::kNodeShard) + what; }
 
 Result<> check_version(std::uint8_t version, std::string_view what) {
-  if (version == kVersion) return {};
-  return fail(Code::kUnsupported, "{}: unsupported version {} (expected {}); this directory was written by another release", what, version, kVersion);
+  if (version == kIdentityVersion) return {};
+  return fail(Code::kUnsupported, "{}: unsupported version {} (expected {}); this directory was written by another release", what, version, kIdentityVersion);
 }
 
 }  // namespace
@@ -44,7 +44,7 @@ Start judge_start(const PeerMemory& met, const PeerMemory& now, std::span<const 
 
 std::string encode(const Identity& identity) {
   Writer out;
-  out.u8(kVersion).bytes(identity.label).u16(identity.shards).raw(identity.incarnation.view()).u64(identity.boot_epoch).u64(identity.run);
+  out.u8(kIdentityVersion).bytes(identity.label).u16(identity.shards).raw(identity.incarnation.view()).u64(identity.boot_epoch).u64(identity.run);
   out.u16(static_cast<std::uint16_t>(identity.earlier.size()));
   for (const std::uint32_t run : identity.earlier) out.u32(run);
   return std::move(out).take();
@@ -69,7 +69,7 @@ Result<Identity> decode_identity(std::string_view bytes) {
 
 std::string encode_recovery_epoch(std::uint64_t epoch) {
   Writer out;
-  out.u8(kVersion).u64(epoch);
+  out.u8(kIdentityVersion).u64(epoch);
   return std::move(out).take();
 }
 
@@ -83,7 +83,7 @@ Result<std::uint64_t> decode_recovery_epoch(std::string_view bytes) {
 
 std::string encode(const PeerMemory& memory) {
   Writer out;
-  out.u8(kVersion).raw(memory.incarnation.view()).u64(memory.boot_epoch).u64(memory.run);
+  out.u8(kIdentityVersion).raw(memory.incarnation.view()).u64(memory.boot_epoch).u64(memory.run);
   return std::move(out).take();
 }
 

@@ -9,16 +9,16 @@
 namespace kraken::group {
 namespace {
 
-constexpr std::uint8_t kVersion = 1;
+constexpr std::uint8_t kCounterVersion = 1;
 
-std::string about_key(ShardId shard, char what) {
+std::string counter_key(ShardId shard, char what) {
   std::string key = kv::shard_prefix(shard);
   key += '\0';
   key += what;
   return key;
 }
 
-std::uint64_t checksum(char what, ShardId shard, std::uint64_t value) {
+std::uint64_t counter_checksum(char what, ShardId shard, std::uint64_t value) {
   Writer record;
   record.u8(static_cast<std::uint8_t>(what)).u16(shard.value()).u64(value);
   return XXH3_64bits(record.str().data(), record.size());
@@ -26,40 +26,40 @@ std::uint64_t checksum(char what, ShardId shard, std::uint64_t value) {
 
 std::string number(char what, ShardId shard, std::uint64_t value) {
   Writer out;
-  out.u64(checksum(what, shard, value)).u8(kVersion).u64(value);
+  out.u64(counter_checksum(what, shard, value)).u8(kCounterVersion).u64(value);
   return std::move(out).take();
 }
 
-Result<std::optional<std::uint64_t>> load(const kv::View& view, char what, ShardId shard) {
-  KR_TRY(const auto bytes, view.get(kv::Family::kRaft, about_key(shard, what)));
+Result<std::optional<std::uint64_t>> load_counter(const kv::View& view, char what, ShardId shard) {
+  KR_TRY(const auto bytes, view.get(kv::Family::kRaft, counter_key(shard, what)));
   if (!bytes) return std::nullopt;
   Reader in(*bytes);
   const std::uint64_t sum = in.u64();
   const std::uint8_t version = in.u8();
   const std::uint64_t value = in.u64();
   KR_CHECK(in.finish("replica record"));
-  if (version != kVersion) return fail(Code::kUnsupported, "replica record: unsupported version {} (this binary uses {})", version, kVersion);
-  if (sum != checksum(what, shard, value)) return fail(Code::kCorrupt, "shard {}: record '{}' fails its checksum", shard.value(), what);
+  if (version != kCounterVersion) return fail(Code::kUnsupported, "replica record: unsupported version {} (this binary uses {})", version, kCounterVersion);
+  if (sum != counter_checksum(what, shard, value)) return fail(Code::kCorrupt, "shard {}: record '{}' fails its checksum", shard.value(), what);
   return value;
 }
 
 }  // namespace
 
-std::string replica_key(ShardId shard) { return about_key(shard, 'r'); }
+std::string replica_key(ShardId shard) { return counter_key(shard, 'r'); }
 std::string encode_replica(ShardId shard, raft::ReplicaId self) { return number('r', shard, raft::raw(self)); }
 
 Result<std::optional<raft::ReplicaId>> load_replica(const kv::View& view, ShardId shard) {
-  KR_TRY(const auto value, load(view, 'r', shard));
+  KR_TRY(const auto value, load_counter(view, 'r', shard));
   if (!value) return std::nullopt;
   if (*value == 0) return fail(Code::kCorrupt, "shard {}: invalid replica ID 0", shard.value());
   return raft::ReplicaId{*value};
 }
 
-std::string tombstone_key(ShardId shard) { return about_key(shard, 't'); }
+std::string tombstone_key(ShardId shard) { return counter_key(shard, 't'); }
 std::string encode_tombstone(ShardId shard, std::uint64_t min_sequence) { return number('t', shard, min_sequence); }
 
 Result<std::uint64_t> load_tombstone(const kv::View& view, ShardId shard) {
-  KR_TRY(const auto value, load(view, 't', shard));
+  KR_TRY(const auto value, load_counter(view, 't', shard));
   return value.value_or(1);
 }
 

@@ -14,15 +14,15 @@
 namespace kraken::group {
 namespace {
 
-constexpr std::uint8_t kVersion = 1;     // of commands
+constexpr std::uint8_t kCommandVersion = 1;     // of commands
 constexpr std::uint8_t kFirstState = 1;  // of a state at kFirstVersion
 constexpr std::uint8_t kLaterState = 2;  // of any other, with the same fields
-constexpr std::size_t kTextMax = 255;
+constexpr std::size_t kNameBytesMax = 255;
 
-enum class Tag : std::uint8_t { kAdoptRing = 1, kReplace = 2, kSatisfied = 3, kRaiseVersion = 4 };
+enum class CommandTag : std::uint8_t { kAdoptRing = 1, kReplace = 2, kSatisfied = 3, kRaiseVersion = 4 };
 
 bool sensible(const WishNode& node) {
-  return !node.label.empty() && node.label.size() <= kTextMax && node.host.size() <= kTextMax && std::isfinite(node.weight) && node.weight > 0;
+  return !node.label.empty() && node.label.size() <= kNameBytesMax && node.host.size() <= kNameBytesMax && std::isfinite(node.weight) && node.weight > 0;
 }
 
 void write(Writer& out, const WishNode& node) {
@@ -77,39 +77,39 @@ std::string_view to_string(SystemOutcome outcome) {
 
 std::string encode(const SystemCommand& command) {
   Writer out;
-  out.u8(static_cast<std::uint8_t>(kSystemMark)).u8(kVersion);
+  out.u8(static_cast<std::uint8_t>(kSystemMark)).u8(kCommandVersion);
   if (const auto* adopt = std::get_if<AdoptRing>(&command)) {
-    out.u8(static_cast<std::uint8_t>(Tag::kAdoptRing)).u64(adopt->prev_epoch).boolean(adopt->force);
+    out.u8(static_cast<std::uint8_t>(CommandTag::kAdoptRing)).u64(adopt->prev_epoch).boolean(adopt->force);
     out.u32(static_cast<std::uint32_t>(adopt->nodes.size()));
     for (const AdoptRing::Node& node : adopt->nodes) {
       write(out, node.node);
       out.raw(node.incarnation.view());
     }
   } else if (const auto* replace = std::get_if<Replace>(&command)) {
-    out.u8(static_cast<std::uint8_t>(Tag::kReplace)).bytes(replace->label);
+    out.u8(static_cast<std::uint8_t>(CommandTag::kReplace)).bytes(replace->label);
     out.raw(replace->old_incarnation.view()).raw(replace->new_incarnation.view());
   } else if (const auto* satisfied = std::get_if<Satisfied>(&command)) {
-    out.u8(static_cast<std::uint8_t>(Tag::kSatisfied)).u64(satisfied->epoch).u16(satisfied->shard.value());
+    out.u8(static_cast<std::uint8_t>(CommandTag::kSatisfied)).u64(satisfied->epoch).u16(satisfied->shard.value());
   } else {
     const auto& raise = std::get<RaiseVersion>(command);
-    out.u8(static_cast<std::uint8_t>(Tag::kRaiseVersion)).u64(raise.epoch).u32(raise.version);
+    out.u8(static_cast<std::uint8_t>(CommandTag::kRaiseVersion)).u64(raise.epoch).u32(raise.version);
   }
   return std::move(out).take();
 }
 
 bool raises_version(std::string_view command) {
-  return command.size() > 2 && command[0] == kSystemMark && static_cast<Tag>(command[2]) == Tag::kRaiseVersion;
+  return command.size() > 2 && command[0] == kSystemMark && static_cast<CommandTag>(command[2]) == CommandTag::kRaiseVersion;
 }
 
 Result<SystemCommand> decode_system_command(std::string_view bytes) {
   Reader in(bytes);
   if (in.u8() != static_cast<std::uint8_t>(kSystemMark)) return fail(Code::kCorrupt, "not a system command");
   const std::uint8_t version = in.u8();
-  const auto tag = static_cast<Tag>(in.u8());
-  if (in.ok() && version != kVersion) return fail(Code::kUnsupported, "system command: unsupported version {} (this binary uses {})", version, kVersion);
+  const auto tag = static_cast<CommandTag>(in.u8());
+  if (in.ok() && version != kCommandVersion) return fail(Code::kUnsupported, "system command: unsupported version {} (this binary uses {})", version, kCommandVersion);
   SystemCommand command;
   switch (tag) {
-    case Tag::kAdoptRing: {
+    case CommandTag::kAdoptRing: {
       AdoptRing adopt{.prev_epoch = in.u64(), .force = in.boolean(), .nodes = {}};
       const std::uint32_t count = in.count(4 + 4 + 2 + 8 + 16);
       for (std::uint32_t i = 0; i < count && in.ok(); ++i) {
@@ -120,7 +120,7 @@ Result<SystemCommand> decode_system_command(std::string_view bytes) {
       command = std::move(adopt);
       break;
     }
-    case Tag::kReplace: {
+    case CommandTag::kReplace: {
       Replace replace;
       replace.label = in.bytes();
       replace.old_incarnation = read_incarnation(in);
@@ -128,12 +128,12 @@ Result<SystemCommand> decode_system_command(std::string_view bytes) {
       command = std::move(replace);
       break;
     }
-    case Tag::kSatisfied: {
+    case CommandTag::kSatisfied: {
       const std::uint64_t epoch = in.u64();
       command = Satisfied{.epoch = epoch, .shard = ShardId{in.u16()}};
       break;
     }
-    case Tag::kRaiseVersion: {
+    case CommandTag::kRaiseVersion: {
       const std::uint64_t epoch = in.u64();
       command = RaiseVersion{.epoch = epoch, .version = in.u32()};
       break;

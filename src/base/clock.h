@@ -27,6 +27,7 @@ class SystemClock final : public Clock {
 
 /// Shared by whoever has no reason to be handed another.
 const Clock& system_clock();
+inline MonotonicTime monotonic_now() { return system_clock().monotonic(); }
 
 /// Makes every SystemClock read `clock` instead, until it is called with null. For net::ManualClock.
 void replace_system_clock(const Clock* clock);

@@ -16,8 +16,6 @@
 namespace kraken::net::openssl {
 namespace {
 
-using Names = std::unique_ptr<GENERAL_NAMES, Release<GENERAL_NAMES_free>>;
-
 /// All "kraken://..." of its names: a second one could be what somebody else goes by.
 std::vector<std::string> identities_of(const X509* certificate) {
   std::vector<std::string> found;

@@ -22,8 +22,6 @@ namespace {
 constexpr Duration kNextAfter = std::chrono::milliseconds(250);  // RFC 8305 §5, as the least there
 constexpr Duration kNextAfterMin = std::chrono::milliseconds(10);
 
-MonotonicTime now() { return system_clock().monotonic(); }
-
 /// The attempts of one dial. Their handlers share it, since they come after the dial has ended; everything on its loop.
 struct Race {
   explicit Race(const Executor& on) : executor(on), news(on) {}
@@ -83,10 +81,10 @@ struct Race {
 /// Until one has connected, all have failed or time is up; an error only if it was cancelled.
 Task<void> run(std::shared_ptr<Race> race, Resolver::Addresses addresses, std::uint16_t port, MonotonicTime deadline) {
   const auto places = static_cast<int>(addresses.size()) + 1;  // the last one needs time, too
-  const Duration next_after = std::clamp((deadline - now()) / places, kNextAfterMin, kNextAfter);
+  const Duration next_after = std::clamp((deadline - monotonic_now()) / places, kNextAfterMin, kNextAfter);
   MonotonicTime next_at{};
   for (std::size_t next = 0; race->won == nullptr;) {
-    const auto at = now();
+    const auto at = monotonic_now();
     if (at >= deadline) break;
     if (next < addresses.size() && (race->open == 0 || at >= next_at)) {
       Race::begin(race, {addresses[next++], port});
@@ -113,15 +111,15 @@ Task<Socket> dial(std::string host, std::uint16_t port, Duration timeout) {
 }
 
 Task<Socket> dial(Resolver& names, std::string host, std::uint16_t port, Duration timeout) {
-  const auto deadline = now() + timeout;
+  const auto deadline = monotonic_now() + timeout;
   auto addresses = co_await names.addresses(host, timeout);
   if (!addresses) co_return std::unexpected(std::move(addresses).error().within(fmt::format("dial {}:{}", host, port)));
-  const Duration left = names.is_patient() ? timeout : Duration(deadline - now());
+  const Duration left = names.is_patient() ? timeout : Duration(deadline - monotonic_now());
   co_return co_await dial(std::move(host), *std::move(addresses), port, left);
 }
 
 Task<Socket> dial(std::string host, Resolver::Addresses addresses, std::uint16_t port, Duration timeout) {
-  const auto deadline = now() + timeout;
+  const auto deadline = monotonic_now() + timeout;
   const auto what = fmt::format("dial {}:{}", host, port);
   auto executor = co_await asio::this_coro::executor;
   const auto race = std::make_shared<Race>(executor);

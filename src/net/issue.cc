@@ -47,7 +47,7 @@ struct Body {
 };
 
 /// Signed by `signer`, or by its own key where there is none.
-Result<Certificate> sign(const Body& body, EVP_PKEY* own, X509* signer, EVP_PKEY* signing, WallTime now) {
+Result<Certificate> sign_certificate(const Body& body, EVP_PKEY* own, X509* signer, EVP_PKEY* signing, WallTime now) {
   Certificate out(X509_new());
   std::array<unsigned char, kSerialBytes> serial{};
   if (!out || RAND_bytes(serial.data(), kSerialBytes) != 1)
@@ -79,14 +79,14 @@ Result<Key> new_key() {
   return key;
 }
 
-Result<std::string> text_of(X509* certificate) {
+Result<std::string> pem_of(X509* certificate) {
   const openssl::Bio out(BIO_new(BIO_s_mem()));
   if (PEM_write_bio_X509(out.get(), certificate) != 1)
     return fail(Code::kInternal, "cannot create the certificate: {}", reason());
   return openssl::taken(out.get());
 }
 
-Result<std::string> text_of(EVP_PKEY* key, const std::string& passphrase) {
+Result<std::string> pem_of(EVP_PKEY* key, const std::string& passphrase) {
   const openssl::Bio out(BIO_new(BIO_s_mem()));
   const EVP_CIPHER* const cipher = passphrase.empty() ? nullptr : EVP_aes_256_cbc();
   if (PEM_write_bio_PKCS8PrivateKey(out.get(), key, cipher, passphrase.data(), static_cast<int>(passphrase.size()),
@@ -97,8 +97,8 @@ Result<std::string> text_of(EVP_PKEY* key, const std::string& passphrase) {
 
 Result<Issued> written(X509* certificate, EVP_PKEY* key, const std::string& passphrase) {
   Issued out;
-  KR_TRY(out.certificate, text_of(certificate));
-  KR_TRY(out.key, text_of(key, passphrase));
+  KR_TRY(out.certificate, pem_of(certificate));
+  KR_TRY(out.key, pem_of(key, passphrase));
   return out;
 }
 
@@ -163,7 +163,7 @@ Result<Issued> make_authority(const std::string& cluster, const std::string& pas
                                  {NID_key_usage, "critical,keyCertSign,cRLSign"},
                                  {NID_subject_key_identifier, "hash"},
                                  {NID_subject_alt_name, fmt::format("URI:{}{}", kClusterScheme, cluster)}}};
-  KR_TRY(const Certificate certificate, sign(body, key.get(), nullptr, key.get(), now));
+  KR_TRY(const Certificate certificate, sign_certificate(body, key.get(), nullptr, key.get(), now));
   return written(certificate.get(), key.get(), passphrase);
 }
 
@@ -186,7 +186,7 @@ Result<Issued> issue(const TlsFiles& authority, const CertificateRequest& reques
                                  {NID_subject_alt_name, names}}};
   KR_TRY(const Key key, request.key.empty() ? new_key() : Result<Key>(openssl::read_key(request.key, {})));
   if (!key) return fail(Code::kInvalidArgument, "cannot read the private key of {}: {}", request.label, reason());
-  KR_TRY(const Certificate certificate, sign(body, key.get(), signer.certificate.get(), signer.key.get(), now));
+  KR_TRY(const Certificate certificate, sign_certificate(body, key.get(), signer.certificate.get(), signer.key.get(), now));
   return written(certificate.get(), key.get(), {});
 }
 
@@ -205,13 +205,13 @@ Result<Issued> make_agents_authority(const TlsFiles& authority, Duration lifetim
                      {NID_authority_key_identifier, "keyid:always"},
                      {NID_subject_alt_name, fmt::format("URI:{}{}", signer.identity, openssl::kAgentsAuthority)}}};
   KR_TRY(const Key key, new_key());
-  KR_TRY(const Certificate certificate, sign(body, key.get(), signer.certificate.get(), signer.key.get(), now));
+  KR_TRY(const Certificate certificate, sign_certificate(body, key.get(), signer.certificate.get(), signer.key.get(), now));
   return written(certificate.get(), key.get(), {});
 }
 
 Result<std::string> make_key() {
   KR_TRY(const Key key, new_key());
-  return text_of(key.get(), {});
+  return pem_of(key.get(), {});
 }
 
 Result<std::string> ask_for_certificate(const PemFile& key) {
@@ -257,9 +257,9 @@ Result<std::string> issue_agent(const TlsFiles& agents_authority, const AgentCer
                                  {NID_authority_key_identifier, "keyid:always"},
                                  {NID_subject_alt_name, names}}};
   KR_TRY(const Certificate certificate,
-         sign(body, X509_REQ_get0_pubkey(request.get()), signer.certificate.get(), signer.key.get(), now));
-  KR_TRY(std::string text, text_of(certificate.get()));
-  KR_TRY(const std::string behind, text_of(signer.certificate.get()));
+         sign_certificate(body, X509_REQ_get0_pubkey(request.get()), signer.certificate.get(), signer.key.get(), now));
+  KR_TRY(std::string text, pem_of(certificate.get()));
+  KR_TRY(const std::string behind, pem_of(signer.certificate.get()));
   return text + behind;
 }
 

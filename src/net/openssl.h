@@ -2,12 +2,14 @@
 // Owners of OpenSSL's objects, and its errors. For the .cc files of this folder that use it.
 
 #include <openssl/bio.h>
+#include <openssl/ec.h>
 #include <openssl/evp.h>
 #include <openssl/ssl.h>
-#include <openssl/x509.h>
+#include <openssl/x509v3.h>
 
 #include <memory>
 #include <string>
+#include <string_view>
 
 namespace kraken::net::openssl {
 
@@ -22,6 +24,15 @@ using Context = std::unique_ptr<SSL_CTX, Release<SSL_CTX_free>>;
 using Bio = std::unique_ptr<BIO, Release<BIO_free_all>>;
 using Certificate = std::unique_ptr<X509, Release<X509_free>>;
 using Key = std::unique_ptr<EVP_PKEY, Release<EVP_PKEY_free>>;
+using Names = std::unique_ptr<GENERAL_NAMES, Release<GENERAL_NAMES_free>>;
+using Numbers = std::unique_ptr<ECDSA_SIG, Release<ECDSA_SIG_free>>;
+
+inline constexpr std::size_t kNumberBytes = 32;  // of each of the two numbers in a P-256 signature
+inline constexpr std::size_t kCertificateBytesMax = 8192;
+
+inline const unsigned char* bytes_of(std::string_view text) {
+  return reinterpret_cast<const unsigned char*>(text.data());
+}
 
 /// The last error of this thread's queue, which is emptied.
 std::string reason();

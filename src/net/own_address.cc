@@ -21,8 +21,8 @@ namespace asio = boost::asio;
 namespace {
 
 constexpr const char* kDebianName = "127.0.1.1";  // what Debian's installer calls the host itself
-constexpr Duration kLookEvery = 1min;
-constexpr Duration kTick = 3s;
+constexpr Duration kAddressCheckInterval = 1min;
+constexpr Duration kAddressTick = 3s;
 constexpr Duration kLookup = 2s;   // of one name
 constexpr Duration kLookMax = 4s;  // of all
 
@@ -217,12 +217,12 @@ struct OwnAddress::Watch {
 
 Worker OwnAddress::watch(Listener changed) {
   const auto state = std::make_shared<Watch>(Watch{.changed = std::move(changed), .heard = told()});
-  return {.name = "own_address", .step = [this, state] { return check(*state); }, .every = kTick};
+  return {.name = "own_address", .step = [this, state] { return check(*state); }, .every = kAddressTick};
 }
 
 Task<void> OwnAddress::check(Watch& watch) {
   ListenAddresses::Set listen;
-  bool is_due = system_clock().monotonic() - watch.looked > kLookEvery;
+  bool is_due = system_clock().monotonic() - watch.looked > kAddressCheckInterval;
   {
     const std::scoped_lock lock(mutex_);
     is_due = is_due || !is_sure_ || config::host_identity().addresses != view_.interfaces;

@@ -12,17 +12,17 @@
 namespace kraken::net {
 namespace {
 
+using openssl::bytes_of;
+using openssl::kCertificateBytesMax;
+
 constexpr int kRsaBitsMin = 2048;
 constexpr int kRsaBitsMax = 8192;  // beyond, one signature holds up a loop
 constexpr std::size_t kChainMax = 8;
-constexpr std::size_t kCertificateBytesMax = 8192;
 
 using Builder = std::unique_ptr<OSSL_PARAM_BLD, openssl::Release<OSSL_PARAM_BLD_free>>;
 using Params = std::unique_ptr<OSSL_PARAM, openssl::Release<OSSL_PARAM_free>>;
 using KeyContext = std::unique_ptr<EVP_PKEY_CTX, openssl::Release<EVP_PKEY_CTX_free>>;
 using Number = std::unique_ptr<BIGNUM, openssl::Release<BN_free>>;
-
-const unsigned char* bytes_of(std::string_view text) { return reinterpret_cast<const unsigned char*>(text.data()); }
 
 Number number_of(std::string_view bytes) {
   return Number(BN_bin2bn(bytes_of(bytes), static_cast<int>(bytes.size()), nullptr));

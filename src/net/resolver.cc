@@ -23,10 +23,6 @@ namespace kraken::net {
 
 namespace asio = boost::asio;
 
-namespace {
-MonotonicTime now() { return system_clock().monotonic(); }
-}  // namespace
-
 /// All of it is the state's mutex's.
 struct Resolver::Name {
   Addresses addresses;                            // of the last answer
@@ -57,7 +53,7 @@ struct Resolver::State : std::enable_shared_from_this<State> {
   }
 
   Result<> begin(const std::string& text, const std::shared_ptr<Name>& name) {
-    const auto at = now();
+    const auto at = monotonic_now();
     if (name->running > 1 || (name->running == 1 && at - name->begun < limits.stuck_after)) return {};
     if (running >= limits.lookups_max)
       return fail(Code::kUnavailable, "too many DNS lookups in progress ({})", running);
@@ -78,7 +74,7 @@ struct Resolver::State : std::enable_shared_from_this<State> {
     const std::scoped_lock lock(mutex);
     --running;
     --name.running;
-    name.ended = now();
+    name.ended = monotonic_now();
     ++name.lookups;
     name.failure.reset();
     if (answer && answer->empty()) answer = fail(Code::kNotFound, "DNS returned no addresses");
@@ -156,7 +152,7 @@ Task<Resolver::Addresses> Resolver::addresses(std::string text, Duration timeout
     const std::scoped_lock lock(state->mutex);
     name = state->name_of(text);
     const bool known = !name->addresses.empty();
-    const auto at = now();
+    const auto at = monotonic_now();
     if (known && fresh > Duration::zero() && !name->failure && at - name->answered <= fresh) co_return name->addresses;
     const bool rests = name->failure && at - name->ended < state->limits.retry_after;
     if (rests && known) co_return name->addresses;

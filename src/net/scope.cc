@@ -29,8 +29,6 @@ struct Running {
   std::shared_ptr<asio::cancellation_signal> signal = std::make_shared<asio::cancellation_signal>();
 };
 
-MonotonicTime now() { return system_clock().monotonic(); }
-
 }  // namespace
 
 struct Scope::State : std::enable_shared_from_this<State> {
@@ -131,11 +129,11 @@ Task<void> Scope::stop(Duration drain) {
     std::scoped_lock lock(state->mutex);
     state->stopping = true;
   }
-  const auto deadline = now() + drain;
+  const auto deadline = monotonic_now() + drain;
   for (;;) {
     const auto seen = state->changed.version();
     if (state->size() == 0) co_return Result<>{};
-    const auto left = deadline - now();
+    const auto left = deadline - monotonic_now();
     if (left <= Duration::zero()) break;
     auto waited = co_await state->changed.wait(seen, left);
     if (!waited && waited.error().code == Code::kCancelled) break;

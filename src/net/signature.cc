@@ -12,17 +12,16 @@
 namespace kraken::net {
 namespace {
 
+using openssl::bytes_of;
 using openssl::Certificate;
 using openssl::is_p256;
+using openssl::kCertificateBytesMax;
+using openssl::kNumberBytes;
+using openssl::Numbers;
 
-constexpr std::size_t kNumberBytes = 32;  // of each of the signature's two
-constexpr std::size_t kCertificateBytesMax = 8192;
 constexpr std::size_t kParsedKeyBytes = 2048;  // an estimate
 
-using Context = std::unique_ptr<EVP_MD_CTX, openssl::Release<EVP_MD_CTX_free>>;
-using Numbers = std::unique_ptr<ECDSA_SIG, openssl::Release<ECDSA_SIG_free>>;
-
-const unsigned char* bytes_of(std::string_view text) { return reinterpret_cast<const unsigned char*>(text.data()); }
+using DigestContext = std::unique_ptr<EVP_MD_CTX, openssl::Release<EVP_MD_CTX_free>>;
 
 std::string der_of(X509* certificate) {
   std::string out(static_cast<std::size_t>(std::max(i2d_X509(certificate, nullptr), 0)), '\0');
@@ -43,7 +42,7 @@ std::string flat(const std::string& der) {
 }
 
 /// Parsing a key costs ten signatures.
-std::shared_ptr<EVP_PKEY> key_of(const TlsFiles& own) {
+std::shared_ptr<EVP_PKEY> private_key_of(const TlsFiles& own) {
   static auto& parsed = *new TtlCache<std::shared_ptr<EVP_PKEY>>(CacheKind::kOwnKeys);
   const std::string text = own.key.text + own.passphrase.text;
   if (auto known = parsed.find(text, {})) return *std::move(known);
@@ -75,11 +74,11 @@ Result<std::string> certificate_of(const TlsFiles& own) {
 
 Result<std::string> sign(const TlsFiles& own, std::string_view text) {
   ERR_clear_error();
-  const auto key = key_of(own);
+  const auto key = private_key_of(own);
   if (!key || !is_p256(key.get()))
     return fail(Code::kInvalidArgument,
                 "{} contains no usable P-256 signing key; create one with `kraken cert issue node`", own.key.path);
-  const Context context(EVP_MD_CTX_new());
+  const DigestContext context(EVP_MD_CTX_new());
   std::string der(static_cast<std::size_t>(EVP_PKEY_size(key.get())), '\0');
   std::size_t length = der.size();
   if (EVP_DigestSignInit(context.get(), nullptr, EVP_sha256(), nullptr, key.get()) != 1 ||

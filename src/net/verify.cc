@@ -10,12 +10,7 @@
 namespace kraken::net::openssl {
 namespace {
 
-constexpr std::size_t kNumberBytes = 32;  // of each of the two that ES256 has
-
 using DigestContext = std::unique_ptr<EVP_MD_CTX, Release<EVP_MD_CTX_free>>;
-using Numbers = std::unique_ptr<ECDSA_SIG, Release<ECDSA_SIG_free>>;
-
-const unsigned char* bytes_of(std::string_view text) { return reinterpret_cast<const unsigned char*>(text.data()); }
 
 /// ES256 has the two numbers one behind the other, OpenSSL wants them in DER.
 std::string in_der(std::string_view numbers) {

@@ -18,13 +18,13 @@ namespace kraken::net {
 
 using openssl::Certificate;
 using openssl::Key;
+using openssl::Names;
 using openssl::reason;
 
 namespace {
 
 using Store = std::unique_ptr<X509_STORE, openssl::Release<X509_STORE_free>>;
 using StoreContext = std::unique_ptr<X509_STORE_CTX, openssl::Release<X509_STORE_CTX_free>>;
-using Names = std::unique_ptr<GENERAL_NAMES, openssl::Release<GENERAL_NAMES_free>>;
 
 std::vector<Certificate> certificates_of(const PemFile& file) {
   std::vector<Certificate> out;

@@ -11,6 +11,9 @@
 
 namespace kraken::backend {
 
+/// How much of a service's own error message ours quotes.
+inline constexpr std::size_t kMessageShown = 200;
+
 /// Adds what the response refuses, if anything, and for how long. Only the caller can tell whether a 401 is about its
 /// credentials, so that counts as a refusal of the object.
 Error as_refusal(Error error, const http::ClientResponse& response);

@@ -33,7 +33,7 @@ std::vector<Sample> samples_for(const Place& place) {
   return out;
 }
 
-net::Task<void> write(Backend& backend, Sample sample) {
+net::Task<void> write_sample(Backend& backend, Sample sample) {
   if (!sample.is_blob) co_return co_await backend.put(sample.key, sample.content);
   const UniqueFd fd(::memfd_create("kraken-check", MFD_CLOEXEC));
   KR_CO_CHECK(file::write_at(fd.get(), sample.content, 0));
@@ -55,7 +55,7 @@ net::Task<bool> try_sample(Backend& backend, Sample sample) {
   const auto before = co_await backend.stat(sample.key);
   if (!before && before.error().code != Code::kNotFound)
     co_return std::unexpected(Error(before.error()).within("reading"));
-  auto written = co_await write(backend, sample);
+  auto written = co_await write_sample(backend, sample);
   if (!written) co_return std::unexpected(std::move(written).error().within(fmt::format("writing {}", what)));
   auto read = co_await read_back(backend, sample);
   auto removed = co_await backend.remove(sample.key);

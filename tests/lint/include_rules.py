@@ -32,7 +32,7 @@ PURE = ("src/core", "consensus/raft", "consensus/group", "src/node/metadata/stat
 # The simulator runs all of consensus/group but these. Hash tables with integer keys iterate repeatably, and callers wait on Asio executors.
 NOT_SIMULATED = tuple(f"consensus/group/{name}" for name in ("runtime/", "node.")) + ("tests/sim/model/",)  # an exhaustive search has no order
 TOLERATED = {"consensus/group/requests/": "unordered_", "consensus/group/ports/pending.": "<boost/asio"}
-IMPURE = re.compile(r"clock::now|steady_now|\b(?:system|steady|high_resolution)_clock\b|random_device|mt19937|\brand\(|std::thread|std::jthread|std::async|this_thread|\bpthread_|\bgetenv\(|gettimeofday|clock_gettime|<boost/asio|std::unordered_|<unordered_|<sys/socket")
+IMPURE = re.compile(r"clock::now|steady_now|monotonic_now|\b(?:system|steady|high_resolution)_clock\b|random_device|mt19937|\brand\(|std::thread|std::jthread|std::async|this_thread|\bpthread_|\bgetenv\(|gettimeofday|clock_gettime|<boost/asio|std::unordered_|<unordered_|<sys/socket")
 
 # The library's own readers have no limits of size and depth.
 JSON_READER = "src/base/json.cc"

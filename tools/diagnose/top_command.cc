@@ -10,7 +10,7 @@
 namespace kraken::tools {
 namespace {
 
-using json = nlohmann::ordered_json;
+using OrderedJson = nlohmann::ordered_json;
 
 struct TopArguments {
   std::string host;
@@ -54,8 +54,8 @@ constexpr TopColumn kTopColumns[] = {
 };
 
 /// The rates are null for a node that is down or has restarted.
-json rates_of(const admin::NodeStatus& node, const std::vector<admin::NodeStatus>& earlier_nodes) {
-  json row{{"node", node.label}};
+OrderedJson rates_of(const admin::NodeStatus& node, const std::vector<admin::NodeStatus>& earlier_nodes) {
+  OrderedJson row{{"node", node.label}};
   for (const TopColumn& column : kTopColumns) row[column.field] = nullptr;
   if (node.up) row["resident_bytes"] = node.resident_bytes;
   for (const admin::NodeStatus& earlier : earlier_nodes) {
@@ -70,10 +70,10 @@ json rates_of(const admin::NodeStatus& node, const std::vector<admin::NodeStatus
   return row;
 }
 
-std::string rates_text(const json& rates, const admin::ClusterStatus& status) {
+std::string rates_text(const OrderedJson& rates, const admin::ClusterStatus& status) {
   Rows rows{{"NODE"}};
   for (const TopColumn& column : kTopColumns) rows.back().emplace_back(column.heading);
-  for (const json& node : rates) {
+  for (const OrderedJson& node : rates) {
     rows.push_back({node.value("node", "")});
     for (const TopColumn& column : kTopColumns)
       rows.back().push_back(node[column.field].is_null() ? "-" : column.format(node[column.field]));
@@ -95,9 +95,9 @@ Outcome show_top(const TopArguments& arguments, Printer& out) {
       report(status.error());
       continue;
     }
-    json rates = json::array();
+    OrderedJson rates = OrderedJson::array();
     for (const admin::NodeStatus& node : status->nodes) rates.push_back(rates_of(node, earlier->nodes));
-    const json result{{"nodes", rates}, {"problems", json_fields::encode(status->problems)}};
+    const OrderedJson result{{"nodes", rates}, {"problems", json_fields::encode(status->problems)}};
     const Value shown = cluster.document("top", result, rates_text(rates, *status), -1);
     if (redraws) {
       out.redraw(shown);

@@ -17,7 +17,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr Duration kAsk = std::chrono::seconds(3);
+constexpr Duration kNodeTimeout = std::chrono::seconds(3);
 
 class Node {
  public:
@@ -49,7 +49,7 @@ class Node {
     const auto node = client::parse_target(
         host_.empty() ? config::host_with_port(config_.node.host, config_.admin.port) : host_, config_.admin.port);
     if (!node) return findings_.bad("node", node.error().detail);
-    const auto status = remote_.node_status(*node, kAsk);
+    const auto status = remote_.node_status(*node, kNodeTimeout);
     if (!status && status.error().code != Code::kProtocol)
       return findings_.note("node", "not running or unreachable: " + status.error().detail);
     if (!status)
@@ -57,9 +57,9 @@ class Node {
                                                node->host, node->port));
     running_ = true;
     disks_ = status->disk;
-    metrics_ = remote_.get(node->host, node->port, std::string(api::kProbes.metrics.path), kAsk).value_or("");
+    metrics_ = remote_.get(node->host, node->port, std::string(api::kProbes.metrics.path), kNodeTimeout).value_or("");
     if (status->ready) findings_.good("node", "running and ready");
-    const auto whole = remote_.status(*node, kAsk);
+    const auto whole = remote_.status(*node, kNodeTimeout);
     if (!whole) return findings_.bad("cluster", whole.error().detail);
     if (whole->problems.empty()) findings_.good("cluster", "no node reports a problem");
     for (const admin::Problem& problem : whole->problems) add_problem(problem, status->label);
@@ -72,7 +72,7 @@ class Node {
     std::vector<std::string> closed;
     for (const admin::AgentStatus& agent : agents) {
       if (agent.peer_port == 0 || agent.is_overdue() || open + closed.size() == kDialledMax) continue;
-      const auto there = remote_.accepts({agent.address, agent.peer_port}, kAsk);
+      const auto there = remote_.accepts({agent.address, agent.peer_port}, kNodeTimeout);
       if (there) ++open;
       if (!there) closed.push_back(fmt::format("agent {}: {}", agent.name, there.error().detail));
     }
@@ -171,7 +171,7 @@ class Node {
         continue;
       }
       if (running_) continue;  // the node probes every port itself
-      const auto answer = remote_.get(member.host, config_.admin.port, std::string(api::kProbes.node_livez.path), kAsk);
+      const auto answer = remote_.get(member.host, config_.admin.port, std::string(api::kProbes.node_livez.path), kNodeTimeout);
       answer
           ? findings_.good("node " + member.label, member.host + " is reachable")
           : findings_.note("node " + member.label,

@@ -51,7 +51,7 @@ struct StartArguments {
   }
 };
 
-struct StatusArguments {
+struct PreheatStatusArguments {
   std::string id;
   bool watch = false;
 
@@ -72,7 +72,7 @@ std::string bytes_of(const Job& job) {
   return human_bytes(static_cast<double>(job.done_bytes)) + " / " + human_bytes(static_cast<double>(*job.total_bytes));
 }
 
-std::string job_table(const std::vector<Job>& jobs) {
+std::string preheat_table(const std::vector<Job>& jobs) {
   Rows rows{{"ID", "IMAGE", "STATE", "DONE", "OF", "BYTES", "FAILED", "SINCE"}};
   for (const Job& job : jobs)
     rows.push_back({job.id, pod_name(job.image), job.state, std::to_string(job.done), std::to_string(job.of),
@@ -81,7 +81,7 @@ std::string job_table(const std::vector<Job>& jobs) {
 }
 
 Outcome jobs_outcome(const AdminSession& session, std::string_view schema, const std::vector<Job>& jobs) {
-  std::string text = job_table(jobs);
+  std::string text = preheat_table(jobs);
   ExitCode code = kExitOk;
   for (const Job& job : jobs) {
     const auto note = [&](const std::string& line) { text += printable(job.id + ": " + quote_node(line)) + "\n"; };
@@ -159,7 +159,7 @@ Outcome start(const StartArguments& arguments, const AdminSession& session, Prin
   return outcome;
 }
 
-Outcome status(const StatusArguments& arguments, const AdminSession& session, const Printer& out) {
+Outcome status(const PreheatStatusArguments& arguments, const AdminSession& session, const Printer& out) {
   KR_TRY(Job job, session.call(api::kPreheat.get({arguments.id})));
   if (arguments.watch) KR_CHECK(follow(session, job, out));
   return jobs_outcome(session, "preheat_status", {job});
@@ -167,7 +167,7 @@ Outcome status(const StatusArguments& arguments, const AdminSession& session, co
 
 Outcome list(const AdminSession& session) {
   KR_TRY(const auto result, session.call(api::kPreheat.list()));
-  return session.document("preheat_ls", result, job_table(result.jobs));
+  return session.document("preheat_ls", result, preheat_table(result.jobs));
 }
 
 Outcome cancel(const CancelArguments& arguments, const AdminSession& session) {

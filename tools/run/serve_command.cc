@@ -24,7 +24,7 @@ namespace {
 namespace fs = std::filesystem;
 using namespace std::chrono_literals;
 
-constexpr const char* kLoopback = "127.0.0.1";
+constexpr const char* kLoopbackAddress = "127.0.0.1";
 constexpr Duration kStartMax = 2min;
 
 Result<> check_mirror(const std::string& name) { return config::check_mirror_name(name); }
@@ -96,7 +96,7 @@ class Daemon {
   /// False: a signal came first.
   Result<bool> wait_until_ready(Caller& caller) {
     for (const MonotonicTime end = system_clock().monotonic() + kStartMax;; std::this_thread::sleep_for(20ms)) {
-      const auto ready = caller.get(kLoopback, port_, std::string(api::kProbes.node_readyz.path), 1s);
+      const auto ready = caller.get(kLoopbackAddress, port_, std::string(api::kProbes.node_readyz.path), 1s);
       KR_CHECK(check_running());
       if (ready) return true;
       if (stops_within(0s)) return false;
@@ -127,7 +127,7 @@ Result<> check_ports_are_free(const Trial& trial, Caller& caller) {
        {node.admin.port, agent.server_port, node.raft.port, node.proxy.port, node.origin.port, node.origin.peer_port,
         node.tracker.port, node.tracker.balanced_port, node.build_index.port, agent.registry_port, agent.peer_port,
         node.proxy.balanced_port})
-    if (port != 0 && caller.accepts({kLoopback, port}, 1s))
+    if (port != 0 && caller.accepts({kLoopbackAddress, port}, 1s))
       return fail(Code::kAlreadyExists, "port {} is in use; stop what listens there, or move {}", port,
                   port == node.proxy.balanced_port ? "it with --port" : "all ports with --port-offset");
   return {};

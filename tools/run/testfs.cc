@@ -18,7 +18,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::size_t kBufferBytes = 256 << 10;
+constexpr std::size_t kServedBufferBytes = 256 << 10;
 
 /// The file a path means; kInvalidArgument if it would lie outside.
 Result<fs::path> locate(const fs::path& root, std::string name) {
@@ -96,7 +96,7 @@ class TestFs {
  private:
   net::Task<void> store(http::Exchange& exchange, fs::path path, fs::path part) {
     KR_CO_TRY(const UniqueFd fd, file::open(part, O_CREAT | O_TRUNC | O_WRONLY));
-    std::vector<char> buffer(kBufferBytes);
+    std::vector<char> buffer(kServedBufferBytes);
     std::uint64_t offset = 0;
     for (;;) {
       KR_CO_TRY(const std::size_t bytes, co_await exchange.read(buffer));

@@ -28,9 +28,9 @@ struct ShowJobArguments : JobId {
 };
 
 std::string time_of(std::int64_t ms) { return ms == 0 ? "-" : to_rfc3339(WallTime(std::chrono::milliseconds(ms))); }
-std::string cell(const std::string& text) { return text.empty() ? "-" : printable(text); }
+std::string text_or_dash(const std::string& text) { return text.empty() ? "-" : printable(text); }
 std::string title_of(const auto& job) {
-  return cell(job.kind + (job.subject.empty() ? "" : " " + quote_node(job.subject)));
+  return text_or_dash(job.kind + (job.subject.empty() ? "" : " " + quote_node(job.subject)));
 }
 
 std::string progress_of(const jobs::Record& job) {
@@ -43,14 +43,14 @@ std::string result_of(const jobs::Record& job) {
   if (!job.error.empty()) parts.push_back(quote_node(job.error));
   for (const auto& [name, count] : job.counts)
     if (count != 0) parts.push_back(fmt::format("{}={}", name, count));
-  return cell(fmt::to_string(fmt::join(parts, ", ")));
+  return text_or_dash(fmt::to_string(fmt::join(parts, ", ")));
 }
 
 std::string job_table(const std::vector<jobs::Record>& records) {
   Rows rows{{"ID", "JOB", "STATE", "NODE", "BY", "STARTED", "PROGRESS", "RESULT"}};
   for (const jobs::Record& job : records)
-    rows.push_back({job.id, title_of(job) + (job.dry_run ? " (dry run)" : ""), name(job.state), cell(job.node),
-                    cell(job.by), time_of(job.started_ms), progress_of(job), result_of(job)});
+    rows.push_back({job.id, title_of(job) + (job.dry_run ? " (dry run)" : ""), name(job.state), text_or_dash(job.node),
+                    text_or_dash(job.by), time_of(job.started_ms), progress_of(job), result_of(job)});
   return format_table(rows);
 }
 

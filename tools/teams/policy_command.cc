@@ -32,7 +32,7 @@ struct ApplyArguments {
   }
 };
 
-Result<std::string> read_input(const std::string& file) {
+Result<std::string> read_document(const std::string& file) {
   if (std::error_code ec; std::filesystem::is_directory(file, ec))
     return fail(Code::kInvalidArgument, "{0} is a directory; name its files, as in {0}/*.yaml", file);
   if (file != "-") return file::read_all(file, kDocumentBytesMax);
@@ -71,7 +71,7 @@ Error without_values(Error error, const Variables& variables) {
 /// Checks the documents, so that errors name the user's lines, and returns them with their variables and files filled
 /// in.
 Result<policy::Names> read_documents(const std::string& file, Variables& variables) {
-  KR_TRY(const std::string text, read_input(file));
+  KR_TRY(const std::string text, read_document(file));
   const std::string name = file == "-" ? "standard input" : file;
   std::optional<Error> unread;
   const auto look_up = [&](const std::string& variable) -> std::optional<std::string> {

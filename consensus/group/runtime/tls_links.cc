@@ -6,7 +6,7 @@
 namespace kraken::group {
 namespace {
 
-constexpr Duration kHandshake = std::chrono::seconds(5);
+constexpr Duration kTlsHandshakeTimeout = std::chrono::seconds(5);
 
 /// Without a certificate that says which node this is there is no TLS between nodes.
 bool has_identity(const net::Certificates* own) { return own != nullptr && !own->identity().empty(); }
@@ -37,7 +37,7 @@ net::Task<net::Stream> dial(const net::Certificates* own, Member to, Duration ti
   const auto client = has_identity(own) ? own->client() : nullptr;
   if (client == nullptr) co_return std::move(stream);
   net::Watchdog watchdog(stream.socket());
-  watchdog.arm(kHandshake);
+  watchdog.arm(kTlsHandshakeTimeout);
   const auto secured = co_await stream.secure(*client, to.host, &watchdog);
   if (secured) {
     if (const std::string why = why_not(stream, to.label, *own); !why.empty())
@@ -55,7 +55,7 @@ net::Task<void> begin_tls(const net::Certificates* own, net::Stream& stream) {
   const auto server = has_identity(own) ? own->server() : nullptr;
   if (server == nullptr) co_return Result<>{};
   net::Watchdog watchdog(stream.socket());
-  watchdog.arm(kHandshake);
+  watchdog.arm(kTlsHandshakeTimeout);
   KR_CO_TRY(const bool is_secure, co_await stream.begins_with_tls(&watchdog));
   if (!is_secure) co_return Result<>{};
   co_return co_await stream.secure(*server, &watchdog, net::TlsVersions::kFrom13);

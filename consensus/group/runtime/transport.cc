@@ -18,7 +18,7 @@ namespace {
 
 constexpr Duration kDial = std::chrono::seconds(1);
 constexpr Duration kHandshake = std::chrono::seconds(5);
-constexpr std::size_t kReadBytes = std::size_t{64} << 10;
+constexpr std::size_t kSocketReadBytes = std::size_t{64} << 10;
 constexpr Duration kUnacknowledged = std::chrono::seconds(3);  // then a link is dialled anew: a new connection has no backoff
 constexpr std::size_t kHandshakeBytesMax = kShownRingMax + (std::size_t{64} << 10);
 constexpr std::size_t kHandshakesMax = 64;  // connections that have not said who they are
@@ -165,7 +165,7 @@ net::Task<void> Transport::serve(net::Socket socket) {
 net::Task<void> Transport::read_frames(std::shared_ptr<Inbound> inbound, std::string buffer) {
   Peer& peer = *peers_[inbound->peer];
   std::size_t filled = buffer.size();
-  buffer.resize(std::max(kReadBytes, filled));
+  buffer.resize(std::max(kSocketReadBytes, filled));
   std::size_t begin = 0;
   for (;;) {
     for (;;) {
@@ -176,8 +176,8 @@ net::Task<void> Transport::read_frames(std::shared_ptr<Inbound> inbound, std::st
     }
     if (begin == filled) {
       begin = filled = 0;
-      if (buffer.size() > 4 * kReadBytes) {
-        buffer.resize(kReadBytes);
+      if (buffer.size() > 4 * kSocketReadBytes) {
+        buffer.resize(kSocketReadBytes);
         buffer.shrink_to_fit();
       }
     } else if (begin > 0) {

@@ -8,7 +8,7 @@
 namespace kraken::group {
 namespace {
 
-constexpr std::uint8_t kVersion = 1;
+constexpr std::uint8_t kTablesVersion = 1;
 
 /// One table after the other, while rows come in order.
 class TableWriter {
@@ -54,7 +54,7 @@ std::uint64_t SnapshotManifest::bytes() const {
 
 std::string encode(const SnapshotManifest& manifest) {
   Writer out;
-  out.u8(kVersion)
+  out.u8(kTablesVersion)
       .u16(manifest.shard.value())
       .u64(manifest.meta.snap_id)
       .u64(raft::raw(manifest.meta.index))
@@ -69,8 +69,8 @@ std::string encode(const SnapshotManifest& manifest) {
 
 Result<SnapshotManifest> decode_manifest(std::string_view bytes) {
   Reader in(bytes);
-  if (const std::uint8_t version = in.u8(); version != kVersion)
-    return fail(Code::kProtocol, "snapshot manifest: unsupported version {} (this binary uses {})", version, kVersion);
+  if (const std::uint8_t version = in.u8(); version != kTablesVersion)
+    return fail(Code::kProtocol, "snapshot manifest: unsupported version {} (this binary uses {})", version, kTablesVersion);
   SnapshotManifest manifest;
   manifest.shard = ShardId{in.u16()};
   manifest.meta.snap_id = in.u64();

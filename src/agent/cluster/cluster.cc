@@ -19,8 +19,6 @@ namespace {
 
 constexpr Duration kPendingMax = 15min;  // Uber Kraken's agents poll for as long
 
-MonotonicTime now() { return system_clock().monotonic(); }
-
 std::size_t key_of(const std::string& name) { return std::hash<std::string>{}(name); }
 
 api::MetaInfoQuery metainfo_query(std::string ns, const Digest& digest, HashQuery query) {
@@ -106,12 +104,12 @@ net::Task<void> Cluster::follow(std::string ns, Digest digest, std::uint32_t kno
 }
 
 net::Task<TorrentInfo> Cluster::describe_when_known(std::string ns, Digest digest, std::uint32_t known_hashes) {
-  for (const MonotonicTime began = now();;) {
+  for (const MonotonicTime began = monotonic_now();;) {
     auto info = co_await describe(ns, digest, {.known = known_hashes});
     if (info || info.error().code != Code::kPending) co_return info;
-    if (now() - began > kPendingMax)
+    if (monotonic_now() - began > kPendingMax)
       co_return fail(Code::kUnavailable, "{} is still being fetched by the cluster after 15 minutes", digest.str());
-    KR_CO_CHECK(co_await net::sleep_for(jittered(std::clamp<Duration>((now() - began) / 8, 20ms, 5s))));
+    KR_CO_CHECK(co_await net::sleep_for(jittered(std::clamp<Duration>((monotonic_now() - began) / 8, 20ms, 5s))));
   }
 }
 

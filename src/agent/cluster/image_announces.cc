@@ -5,7 +5,7 @@
 namespace kraken::agent {
 namespace {
 
-constexpr std::size_t kImagesMax = 32;
+constexpr std::size_t kAnnouncedImagesMax = 32;
 constexpr Duration kValid = std::chrono::minutes(1);
 
 }  // namespace
@@ -18,7 +18,7 @@ net::Task<void> ImageAnnounces::begin(std::string ns, Digest image, std::vector<
   entry->expires = system_clock().monotonic() + kValid;
   entry->layers = layers;
   const std::scoped_lock lock(mutex_);
-  if (images_.size() == kImagesMax) images_.pop_back();
+  if (images_.size() == kAnnouncedImagesMax) images_.pop_back();
   images_.push_front(entry);
   return store(std::move(entry),
                cluster_.announce_image(std::move(ns), image, std::move(layers), std::move(self), wants_capability));

@@ -8,7 +8,7 @@
 namespace kraken::agent {
 namespace {
 
-constexpr std::size_t kListBytesMax = 2 << 20;
+constexpr std::size_t kNodeListBytesMax = 2 << 20;
 
 struct NodesFile {
   std::string cluster{};
@@ -21,7 +21,7 @@ struct NodesFile {
 KnownNodes::KnownNodes(const config::AgentConfig& config)
     : file_(std::filesystem::path(config.cache_dir()) / "_nodes"),
       configured_(config.cluster.hosts.empty() ? config.cluster.members : config.cluster.hosts) {
-  const auto stored = parse_message<NodesFile>(file::read_all(file_, kListBytesMax).value_or(""));
+  const auto stored = parse_message<NodesFile>(file::read_all(file_, kNodeListBytesMax).value_or(""));
   if (!stored || stored->configured != configured_) return;
   nodes_ = stored_ = stored->nodes;
   cluster_ = stored_cluster_ = stored->cluster;

@@ -12,7 +12,7 @@ namespace kraken::agent {
 namespace {
 
 constexpr std::size_t kMirrorsMax = 10'000;
-constexpr std::size_t kHostBytesMax = 261;  // a DNS name and a port
+constexpr std::size_t kHostAndPortBytesMax = 261;  // a DNS name and a port
 constexpr Duration kMirrorTtl = std::chrono::minutes(1);
 
 net::Task<> relay_registries(Cluster& cluster, http::Exchange& exchange) {
@@ -38,7 +38,7 @@ Mirrors::Mirrors(Cluster& cluster, net::FilePool& pool, std::filesystem::path fi
 }
 
 net::Task<std::optional<Repository>> Mirrors::find(std::string host, Repository repository) {
-  if (host.size() > kHostBytesMax || std::ranges::any_of(host, [](char c) { return c <= ' '; }))
+  if (host.size() > kHostAndPortBytesMax || std::ranges::any_of(host, [](char c) { return c <= ' '; }))
     co_return fail(Code::kNotFound, "`ns` is not a host");
   const auto known = cached(host, repository);
   if (known && known->fresh_until > system_clock().monotonic()) co_return known->local;

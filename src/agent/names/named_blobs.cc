@@ -7,7 +7,7 @@ namespace {
 
 constexpr std::chrono::minutes kFresh{1};
 
-std::string key_of(const std::string& repository, const Digest& digest) {
+std::string blob_key(const std::string& repository, const Digest& digest) {
   return std::string(Digest::of(fmt::format("{}@{}", repository, digest.str())).raw());
 }
 
@@ -16,11 +16,11 @@ std::string key_of(const std::string& repository, const Digest& digest) {
 void NamedBlobs::record(const std::string& repository, const Digest& digest, Result<> outcome) {
   const WallTime now = system_clock().wall();
   const WallTime until = now + kFresh + std::chrono::duration_cast<WallTime::duration>(grace_);
-  verdicts_.add(key_of(repository, digest), {now, std::move(outcome)}, until, now);
+  verdicts_.add(blob_key(repository, digest), {now, std::move(outcome)}, until, now);
 }
 
 bool NamedBlobs::was_confirmed(const std::string& repository, const Digest& digest) const {
-  const auto last = verdicts_.find(key_of(repository, digest), system_clock().wall());
+  const auto last = verdicts_.find(blob_key(repository, digest), system_clock().wall());
   return last && last->outcome;
 }
 
@@ -31,7 +31,7 @@ net::Task<void> NamedBlobs::check(std::string repository, Digest digest) {
 
 net::Task<void> NamedBlobs::confirm(std::string repository, Digest digest, Unconfirmed unconfirmed) {
   const WallTime now = system_clock().wall();
-  const auto last = verdicts_.find(key_of(repository, digest), now);
+  const auto last = verdicts_.find(blob_key(repository, digest), now);
   if (last && last->outcome && now < last->given + kFresh) co_return Result<>{};
 
   const bool has_fallback = (last && last->outcome) || unconfirmed == Unconfirmed::kServe;

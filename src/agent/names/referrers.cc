@@ -16,7 +16,7 @@ namespace kraken::agent {
 namespace {
 
 constexpr std::size_t kListBytesMax = 8u << 20;
-constexpr std::size_t kSumDigits = 8;
+constexpr std::size_t kListChecksumDigits = 8;
 
 struct ReferrersIndex {
   struct Entry {
@@ -116,9 +116,9 @@ Result<Referrers::Kept> Referrers::kept(const std::string& name) const {
   KR_TRY(const std::string content, file::read_all(folder_ / name, kListBytesMax));
   const std::size_t end = content.find('\n');
   const std::string_view header = std::string_view(content).substr(0, end);
-  const auto sum = parse_number<std::uint32_t>(header.substr(0, kSumDigits), 16);
-  const auto seconds = parse_number<std::int64_t>(header.substr(std::min(kSumDigits + 1, header.size())));
-  if (end == std::string::npos || !seconds || sum != crc32(std::string_view(content).substr(kSumDigits + 1)))
+  const auto sum = parse_number<std::uint32_t>(header.substr(0, kListChecksumDigits), 16);
+  const auto seconds = parse_number<std::int64_t>(header.substr(std::min(kListChecksumDigits + 1, header.size())));
+  if (end == std::string::npos || !seconds || sum != crc32(std::string_view(content).substr(kListChecksumDigits + 1)))
     return fail(Code::kCorrupt, "{}: checksum mismatch", name);
   return Kept{.json = content.substr(end + 1), .age = age_of(*seconds)};
 }

@@ -23,8 +23,6 @@ constexpr std::size_t kUnsavedBytesMax = 1u << 20;
 constexpr std::size_t kLinesAtLeast = 1000;  // of a file that is worth writing anew
 constexpr std::size_t kSumDigits = 8;
 
-MonotonicTime now() { return system_clock().monotonic(); }
-
 Duration wall_now() { return std::chrono::duration_cast<Duration>(system_clock().wall().time_since_epoch()); }
 
 std::string line_of(std::string_view tag, const std::optional<Digest>& digest, Duration age, TagTraits traits = {}) {
@@ -90,7 +88,7 @@ bool TagMemory::take_line(std::string_view line) {
   const auto digest = Digest::parse(digest_text);
   if (!digest) return false;
   const std::optional<Duration> age = age_of(*at);
-  const MonotonicTime confirmed = now() - age.value_or(Duration::zero());
+  const MonotonicTime confirmed = monotonic_now() - age.value_or(Duration::zero());
   tags_[tag->str()] = {.digest = *digest,
                        .confirmed = confirmed,
                        .time_known = age.has_value(),
@@ -104,13 +102,13 @@ std::optional<RememberedTag> TagMemory::find(const QualifiedTag& tag) const {
   const auto found = tags_.find(tag.str());
   if (found == tags_.end()) return std::nullopt;
   const Entry& entry = found->second;
-  return RememberedTag{entry.digest, entry.time_known ? std::optional(now() - entry.confirmed) : std::nullopt,
+  return RememberedTag{entry.digest, entry.time_known ? std::optional(monotonic_now() - entry.confirmed) : std::nullopt,
                        entry.traits};
 }
 
 bool TagMemory::confirm(const QualifiedTag& tag, const Digest& digest, Duration age, TagTraits traits) {
   const std::string name = tag.str();
-  const MonotonicTime confirmed = now() - age;
+  const MonotonicTime confirmed = monotonic_now() - age;
   std::scoped_lock lock(mutex_);
   const auto [found, is_new] = tags_.try_emplace(name);
   Entry& entry = found->second;
@@ -157,7 +155,7 @@ std::string TagMemory::whole() const {
   std::string text;
   for (const auto& [name, entry] : tags_)
     // A time that is not known stays in the future, where it is not known to the next process either.
-    text += line_of(name, entry.digest, entry.time_known ? now() - entry.confirmed : -24h * 365 * 100, entry.traits);
+    text += line_of(name, entry.digest, entry.time_known ? monotonic_now() - entry.confirmed : -24h * 365 * 100, entry.traits);
   return text;
 }
 

@@ -23,9 +23,9 @@ namespace {
 using nlohmann::json;
 using std::chrono::seconds;
 
-constexpr std::size_t kTokenBytesMax = 12 * 1024;  // fits a header limit of 16 KB
+constexpr std::size_t kIdTokenBytesMax = 12 * 1024;  // fits a header limit of 16 KB
 constexpr std::size_t kSetBytesMax = 1 << 20;
-constexpr seconds kSkew{60};         // of the issuer's clock
+constexpr seconds kIssuerSkew{60};         // of the issuer's clock
 constexpr seconds kVerifyEvery{60};  // an x5c certificate may expire before its token
 constexpr Duration kFetchEvery = std::chrono::hours(1);
 constexpr Duration kFetchAtMost = std::chrono::minutes(1);
@@ -45,7 +45,7 @@ struct Parts {
 std::optional<Parts> parts_of(std::string_view token) {
   const auto first = token.find('.');
   const auto last = token.rfind('.');
-  if (token.size() > kTokenBytesMax || first == last) return std::nullopt;
+  if (token.size() > kIdTokenBytesMax || first == last) return std::nullopt;
   const auto header = from_base64url(token.substr(0, first));
   const auto claims = from_base64url(token.substr(first + 1, last - first - 1));
   auto signature = from_base64url(token.substr(last + 1));
@@ -148,7 +148,7 @@ Issuers::Desk Issuers::desk() const {
 
 net::Task<Token> Issuers::read(std::string text, WallTime now, seconds grace) {
   const auto in_time = [&](Token token) -> Result<Token> {
-    if (now > token.until + kSkew + grace)
+    if (now > token.until + kIssuerSkew + grace)
       return denied("the token has expired; get a new one, for example with `kraken login --sso`");
     return token;
   };
@@ -182,7 +182,7 @@ Result<Token> Issuers::check(const Issuer& issuer, std::string_view text, WallTi
   const auto until = time_at(claims, "exp");
   if (!until) return denied("the token has no expiration time (exp)");
   for (const char* begin : {"nbf", "iat"})
-    if (const auto from = time_at(claims, begin); from && *from > now + kSkew)
+    if (const auto from = time_at(claims, begin); from && *from > now + kIssuerSkew)
       return denied("the token is not valid yet");
 
   const auto has_signed = [&](const net::PublicKey& key) {

@@ -23,7 +23,7 @@ using std::chrono::hours;
 
 constexpr Duration kForgetEvery = hours(1);
 constexpr Duration kTurnMax = std::chrono::seconds(20);
-constexpr std::size_t kWaitingMax = 1000;
+constexpr std::size_t kWaitingJoinsMax = 1000;
 constexpr std::size_t kObservedMax = 20'000;
 constexpr std::size_t kAddressesMax = 8;
 constexpr std::string_view kSharedSecret = "the shared secret";
@@ -54,7 +54,7 @@ Joining::Joining(const Options& options, std::shared_ptr<const net::Certificates
       loop_(std::move(loop)),
       tokens_(settings),
       names_(settings),
-      turns_(1, kWaitingMax) {}
+      turns_(1, kWaitingJoinsMax) {}
 
 Result<net::Certificates::Root> Joining::authority() const {
   if (certificates_->identity().empty() || folder_.empty())

@@ -22,7 +22,7 @@ state::TagChange last_change(const TagRecord& record) {
 }
 
 constexpr int kImportRacesMax = 5;  // a pull can import a row again between two commands
-constexpr std::size_t kListedMax = 10'000;
+constexpr std::size_t kListedEntriesMax = 10'000;
 
 }  // namespace
 
@@ -128,7 +128,7 @@ net::Task<> CatalogWriter::put_tombstone(const ManifestRecord& record) {
                                          .provenance = {state::Origin::kReplicated, record.time_ms},
                                          .change = client.tag_change(TagAction::kImport)};
     KR_CO_TRY(const auto deleted, co_await client.propose(deletion));
-    if (deleted.refusal == state::Refusal::kReferenced && listed_.size() < kListedMax) listed_.push_back(record);
+    if (deleted.refusal == state::Refusal::kReferenced && listed_.size() < kListedEntriesMax) listed_.push_back(record);
     if (!deleted.done()) break;
     KR_CO_CHECK(
         co_await client.propose(state::ClearTombstone{record.repository, std::nullopt, record.digest, deleted.index}));

@@ -12,7 +12,7 @@ namespace kraken::catalog {
 namespace {
 
 // Names of one manifest that are asked for at once.
-constexpr std::size_t kAtOnce = 64;
+constexpr std::size_t kLookupsAtOnce = 64;
 
 /// Adds to `unknown` the other references that the cluster lacks, so that the client can push all at once.
 net::Task<std::vector<DigestName>> with_others(Catalog& catalog, const std::vector<Descriptor>& references,
@@ -25,7 +25,7 @@ net::Task<std::vector<DigestName>> with_others(Catalog& catalog, const std::vect
     names.push_back(name);
     questions.push_back(catalog.metadata().blobs.get(reference.digest));
   }
-  const auto found = co_await net::parallel(std::move(questions), kAtOnce);
+  const auto found = co_await net::parallel(std::move(questions), kLookupsAtOnce);
   for (std::size_t i = 0; i < found.size(); ++i) {
     if (!found[i]) co_return std::unexpected(found[i].error());
     if (!found[i]->readable()) unknown.push_back(names[i]);
@@ -89,7 +89,7 @@ net::Task<std::vector<DigestName>> translate(Catalog& catalog, Repository reposi
   std::vector<DigestName> missing;
   if (named.empty()) co_return missing;
   const bool may_lack = catalog.allows_sparse_indexes(repository);
-  const auto answers = co_await net::parallel(std::move(questions), kAtOnce);
+  const auto answers = co_await net::parallel(std::move(questions), kLookupsAtOnce);
   std::set<DigestName> left_out;
   for (std::size_t i = 0; i < answers.size(); ++i) {
     if (answers[i]) {

@@ -12,7 +12,7 @@ namespace kraken::catalog {
 namespace {
 
 // Each may hold a body of kManifestBytesMax.
-constexpr std::size_t kAtOnce = 8;
+constexpr std::size_t kReachedAtOnce = 8;
 
 struct Inspected {
   std::vector<DigestName> missing;  // the manifest itself, or what it names
@@ -81,7 +81,7 @@ net::Task<Reached> reach(Catalog& catalog, const ManifestPush& index) {
     }
     children.clear();
     references += looks.size();
-    auto results = co_await net::parallel(std::move(looks), kAtOnce);
+    auto results = co_await net::parallel(std::move(looks), kReachedAtOnce);
     std::vector<ManifestPush>& brought = reached.brought.emplace_back();
     for (auto& result : results) {
       if (!result) co_return std::unexpected(std::move(result).error());

@@ -8,7 +8,7 @@
 namespace kraken::catalog {
 namespace {
 
-constexpr int kTries = 5;  // while pushes come in between
+constexpr int kReplicatedTagTries = 5;  // while pushes come in between
 
 void tell_conflict(const Catalog& catalog, const ReplicatedTag& told, const state::Outcome& outcome) {
   conflicts().add();
@@ -90,7 +90,7 @@ net::Task<> drop_untagged(Catalog& catalog, Repository repository, Digest manife
 
 net::Task<Versioned> versioned_tag(Catalog& catalog, Repository repository, TagName tag) {
   metadata::Client& client = catalog.metadata();
-  for (int i = 0; i < kTries; ++i) {
+  for (int i = 0; i < kReplicatedTagTries; ++i) {
     state::GetTagVersion question{repository, tag};
     KR_CO_TRY(auto answer,
               co_await metadata::ask(client, client.shards().of(repository), std::move(question), Read::kLinearizable));

@@ -7,7 +7,7 @@
 namespace kraken::metadata {
 namespace {
 
-net::Task<std::optional<Digest>> ask(Client& client, Digest key, Read read) {
+net::Task<std::optional<Digest>> read_alias(Client& client, Digest key, Read read) {
   state::GetAlias question{key};
   KR_CO_TRY(const auto answer, co_await metadata::ask(client, client.shards().of(key), std::move(question), read));
   co_return answer.row ? std::optional(answer.row->content) : std::nullopt;
@@ -18,9 +18,9 @@ net::Task<std::optional<Digest>> ask(Client& client, Digest key, Read read) {
 net::Task<Digest> content_of(Client& client, DigestName name) {
   if (const auto digest = name.sha256()) co_return *digest;
   // What some replica shows is right for ever.
-  const auto near = co_await ask(client, name.key(), Read::kLocal);
+  const auto near = co_await read_alias(client, name.key(), Read::kLocal);
   if (near && *near) co_return **near;
-  KR_CO_TRY(const auto found, co_await ask(client, name.key(), Read::kLinearizable));
+  KR_CO_TRY(const auto found, co_await read_alias(client, name.key(), Read::kLinearizable));
   if (found) co_return *found;
   co_return fail(Code::kNotFound, "no content has the digest {}", name.str());
 }

@@ -24,8 +24,6 @@ constexpr Duration kOwnWord = 200ms;  // for an answer that waits for nobody
 constexpr Duration kLackRecent = 10s;
 constexpr int kElections = 3;  // a vote may be split
 
-MonotonicTime now() { return system_clock().monotonic(); }
-
 bool may_be_lacking(Code code) {
   return code == Code::kUnavailable || code == Code::kDeadlineExceeded || code == Code::kOverloaded;
 }
@@ -33,12 +31,12 @@ bool may_be_lacking(Code code) {
 }  // namespace
 
 void QuorumLack::found(bool waited_out_election) {
-  until_ = (now() + kLackRecent).count();
+  until_ = (monotonic_now() + kLackRecent).count();
   if (waited_out_election) beyond_election_until_ = until_.load();
 }
 
 bool QuorumLack::recent(bool waits_out_election) const {
-  return now().count() < (waits_out_election ? beyond_election_until_ : until_).load();
+  return monotonic_now().count() < (waits_out_election ? beyond_election_until_ : until_).load();
 }
 
 Available::Available(const Client& client, Duration patience)
@@ -71,7 +69,7 @@ net::Task<std::string> Available::EitherPort::query(ShardId shard, std::string q
   Duration trying = lacked ? Duration::zero() : std::max(first_try, kShortTry);
   Duration waited{};
   Error last{Code::kUnavailable, "no quorum is reachable"};
-  for (MonotonicTime counted = now();;) {
+  for (MonotonicTime counted = monotonic_now();;) {
     if (trying > Duration::zero()) {
       auto fresh = co_await below_.query(shard, query, read, trying);
       if (fresh || !may_be_lacking(fresh.error().code)) co_return fresh;
@@ -79,7 +77,7 @@ net::Task<std::string> Available::EitherPort::query(ShardId shard, std::string q
     }
     auto own = co_await below_.query_stale(shard, query, kOwnWord);
     // Time in which this process was paused does not count: the others may have had a quorum throughout.
-    const MonotonicTime before = std::exchange(counted, now());
+    const MonotonicTime before = std::exchange(counted, monotonic_now());
     waited += std::min(counted - before, trying + kOwnWord);
     if (own) {
       if (believes(own->age, waited, patience, lacked)) {

@@ -16,7 +16,7 @@ using namespace metadata;
 namespace {
 
 // Each may hold a body of kManifestBytesMax.
-constexpr std::size_t kAtOnce = 4;
+constexpr std::size_t kIndexedAtOnce = 4;
 
 /// None: no disk has it any more, or it is too large for a manifest.
 net::Task<std::optional<std::string>> text_of(catalog::Catalog& catalog, Repository repository, Digest digest) {
@@ -60,7 +60,7 @@ net::Task<std::vector<Digest>> bring_all(catalog::Catalog& catalog, Repository r
                                          std::vector<Descriptor> children, int depth) {
   std::vector<net::Task<std::vector<Digest>>> pushes;
   for (Descriptor& child : children) pushes.push_back(bring(catalog, repository, std::move(child), depth));
-  auto results = co_await net::parallel(std::move(pushes), kAtOnce);
+  auto results = co_await net::parallel(std::move(pushes), kIndexedAtOnce);
   std::vector<Digest> lacking;
   for (auto& result : results) {
     if (!result) co_return std::unexpected(std::move(result).error());

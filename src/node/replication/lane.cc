@@ -9,9 +9,7 @@
 namespace kraken::remotes {
 namespace {
 
-constexpr Duration kQueuedMax = std::chrono::minutes(1);
-
-MonotonicTime now() { return system_clock().monotonic(); }
+constexpr Duration kLaneWaitMax = std::chrono::minutes(1);
 
 /// Others will not be taken either.
 bool is_trouble(Code code) {
@@ -57,7 +55,7 @@ Lane::Lane(Options options, std::shared_ptr<const Remote> remote, const Content&
 
 Duration Lane::rest() const {
   const bool is_tried = failures_ > 0 && running_ > 0;
-  return std::max(until_ - now(), is_tried ? options_.soon : Duration::zero());
+  return std::max(until_ - monotonic_now(), is_tried ? options_.soon : Duration::zero());
 }
 
 net::Task<std::optional<Duration>> Lane::send(Value value, std::string task) {
@@ -68,7 +66,7 @@ net::Task<std::optional<Duration>> Lane::send(Value value, std::string task) {
     const std::string& name;
     ~Busy() { all.erase(name); }
   } const busy{busy_, name};
-  const auto place = co_await places_.acquire(kQueuedMax);
+  const auto place = co_await places_.acquire(kLaneWaitMax);
   if (!place && place.error().code == Code::kCancelled) co_return std::unexpected(place.error());
   if (!place) co_return options_.soon;
   if (const Duration left = rest(); left > Duration::zero()) co_return std::max(left, options_.soon);
@@ -118,8 +116,8 @@ net::Task<Duration> Lane::failed(const std::string& task, const Value& value, co
 
 /// Those that were on their way together fail together, which counts once.
 Duration Lane::backed_off() {
-  if (until_ <= now()) until_ = now() + Backoff{options_.backoff_min, options_.backoff_max}.delay(++failures_);
-  return until_ - now();
+  if (until_ <= monotonic_now()) until_ = monotonic_now() + Backoff{options_.backoff_min, options_.backoff_max}.delay(++failures_);
+  return until_ - monotonic_now();
 }
 
 void Lane::works() {

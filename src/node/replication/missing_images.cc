@@ -20,8 +20,6 @@ namespace {
 constexpr std::size_t kBlobsAtOnce = 4;  // of one image
 constexpr Duration kQueuedMax = std::chrono::minutes(10);
 
-MonotonicTime now() { return system_clock().monotonic(); }
-
 }  // namespace
 
 /// What the remotes say of one image. Each answers for itself, so that a silent one holds up none that has it.
@@ -58,13 +56,13 @@ net::Task<std::string> MissingImages::get_here(catalog::MissingImages missing) {
     }));
   }
   std::string why;
-  const MonotonicTime until = now() + options_.patience;
+  const MonotonicTime until = monotonic_now() + options_.patience;
   for (std::size_t i = 0; i < runs.size(); ++i) {
     blobs::Run& run = *runs[i];
     while (!run.ended) {
       const std::uint64_t seen = run.changed.version();
       if (run.ended) break;
-      const auto waited = co_await run.changed.wait(seen, until - now());
+      const auto waited = co_await run.changed.wait(seen, until - monotonic_now());
       if (!waited && waited.error().code == Code::kDeadlineExceeded)
         co_return fail(Code::kUnavailable,
                        "manifest {}, referenced by the index, is still being fetched from another cluster",

@@ -17,7 +17,7 @@ using metadata::state::Task;
 using metadata::state::TaskKind;
 
 /// An endpoint that was just added is in one node's configuration before it is in another's.
-constexpr Duration kUnknownKeep = std::chrono::hours(1);
+constexpr Duration kUnknownEndpointKeep = std::chrono::hours(1);
 /// After so many rejections of one event, later events are sent without it.
 constexpr int kRejectionsMax = 3;
 constexpr std::size_t kRejectedMax = 1000;
@@ -49,7 +49,7 @@ struct Notifier::Impl {
                .woken_by = &event});
     scope.add(
         leadership_.follow("notifications.leadership", [this](ShardId shard, bool /*leads*/) { mark_due(shard); }));
-    scope.add({.name = "notifications.unknown", .step = [this] { return drop_unknown(); }, .every = kUnknownKeep});
+    scope.add({.name = "notifications.unknown", .step = [this] { return drop_unknown(); }, .every = kUnknownEndpointKeep});
   }
 
   void mark_due(ShardId shard);
@@ -212,7 +212,7 @@ net::Task<void> Notifier::Impl::drop_unknown() {
     const auto page = co_await metadata.tasks.list(shard, {.runnable = true, .kind = TaskKind::kNotify, .after = {}});
     if (!page) result = std::unexpected(page.error());
     for (const Task& task : page ? page->tasks : std::vector<Task>()) {
-      if (endpoints()->find(task.row.target_name()) || page->now - task.row.created < kUnknownKeep) continue;
+      if (endpoints()->find(task.row.target_name()) || page->now - task.row.created < kUnknownEndpointKeep) continue;
       KR_CO_CHECK(co_await finish(shard, task));
     }
   }

@@ -18,8 +18,6 @@ constexpr Duration kJustLeading = std::chrono::seconds(10);
 constexpr Duration kUnknownKeep = std::chrono::hours(1);
 constexpr Duration kUnknownLooked = std::chrono::minutes(1);
 
-MonotonicTime now() { return system_clock().monotonic(); }
-
 }  // namespace
 
 Replication::Replication(Lane::Options options, policy::Latest<Remotes> remotes, Content content, http::Client& client)
@@ -142,9 +140,9 @@ net::Task<void> Replication::finish(const tasks::Due& due) const {
 /// Replicated time stands still in a quiet shard: who has just begun to lead moves it, to know how old a task is.
 net::Task<MonotonicTime> Replication::since(const tasks::Due& due) const {
   auto& metadata = content_.metadata();
-  auto asking = now() - due.led_since < kJustLeading ? metadata.tick(due.shard) : metadata.time(due.shard);
+  auto asking = monotonic_now() - due.led_since < kJustLeading ? metadata.tick(due.shard) : metadata.time(due.shard);
   KR_CO_TRY(const Duration time, co_await std::move(asking));
-  co_return now() - std::max(time - due.task.row.created, Duration::zero());
+  co_return monotonic_now() - std::max(time - due.task.row.created, Duration::zero());
 }
 
 net::Task<std::optional<Value>> Replication::value_of(const tasks::Due& due, const Remote& remote) const {
@@ -216,7 +214,7 @@ net::Task<Replication::Again> Replication::run(tasks::Due due) {
                      "remote {} could not be set up: {}; fix it, and reload the node or apply it again", row.target,
                      why->second);
     KR_CO_TRY(const MonotonicTime began, co_await since(due));
-    if (now() - began < kUnknownKeep) co_return kUnknownLooked;
+    if (monotonic_now() - began < kUnknownKeep) co_return kUnknownLooked;
     KR_CO_CHECK(co_await finish(due));
     co_return std::nullopt;
   }
@@ -232,7 +230,7 @@ net::Task<Replication::Again> Replication::run(tasks::Due due) {
   if (again && !*again) {
     waiting.done(task);
   } else {
-    waiting.postponed(task, now() + (again ? **again : options_.backoff_max));
+    waiting.postponed(task, monotonic_now() + (again ? **again : options_.backoff_max));
   }
   co_return again;
 }

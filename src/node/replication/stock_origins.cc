@@ -12,10 +12,10 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::uint64_t kChunkBytes = 32 << 20;  // stock's own clients send as much
+constexpr std::uint64_t kOriginChunkBytes = 32 << 20;  // stock's own clients send as much
 constexpr Duration kDialTimeout = 5s;
 constexpr std::size_t kLocationsMax = 16;
-constexpr std::size_t kAnswerBytesMax = 64 << 10;
+constexpr std::size_t kOriginResponseBytesMax = 64 << 10;
 
 /// Another node may do better.
 bool may_differ(Code code) {
@@ -91,10 +91,10 @@ net::Task<void> StockOrigins::send_to(net::HostPort at, std::string name, Digest
   KR_CO_TRY(auto begun, co_await ask(at, std::move(begin)));
   if (begun.status == kIsThere) co_return Result<>();
   KR_CO_TRY(auto session, co_await backend::accepted(std::move(begun), at.host));
-  KR_CO_CHECK(co_await session.read_all(kAnswerBytesMax));
+  KR_CO_CHECK(co_await session.read_all(kOriginResponseBytesMax));
   const std::string uid(session.headers.first("Location"));
   for (std::uint64_t offset = 0; offset < size;) {
-    const std::uint64_t bytes = std::min(kChunkBytes, size - offset);
+    const std::uint64_t bytes = std::min(kOriginChunkBytes, size - offset);
     KR_CO_TRY(const auto source, co_await content_.open(digest, offset, bytes));
     auto chunk = step(api::kOrigin.patch_upload, "uid", uid);
     chunk.headers = {
@@ -103,14 +103,14 @@ net::Task<void> StockOrigins::send_to(net::HostPort at, std::string name, Digest
     KR_CO_TRY(auto answered, co_await ask(at, std::move(chunk)));
     if (answered.status == kIsThere) co_return Result<>();
     KR_CO_TRY(auto taken, co_await backend::accepted(std::move(answered), at.host));
-    KR_CO_CHECK(co_await taken.read_all(kAnswerBytesMax));
+    KR_CO_CHECK(co_await taken.read_all(kOriginResponseBytesMax));
     offset += bytes;
     bytes_.add(static_cast<double>(bytes));
   }
   KR_CO_TRY(auto ended, co_await ask(at, step(api::kOrigin.commit_upload, "uid", uid)));
   if (ended.status == kIsThere) co_return Result<>();
   KR_CO_TRY(auto done, co_await backend::accepted(std::move(ended), at.host));
-  KR_CO_CHECK(co_await done.read_all(kAnswerBytesMax));
+  KR_CO_CHECK(co_await done.read_all(kOriginResponseBytesMax));
   co_return Result<>();
 }
 

@@ -8,9 +8,9 @@
 namespace kraken::remotes {
 namespace {
 
-constexpr std::size_t kBlobsAtOnce = 4;
-constexpr int kDepthMax = 4;  // signatures of signatures
-constexpr std::size_t kAnswerBytesMax = 64 << 10;
+constexpr std::size_t kSentBlobsAtOnce = 4;
+constexpr int kAttachmentDepthMax = 4;  // signatures of signatures
+constexpr std::size_t kIndexResponseBytesMax = 64 << 10;
 
 }  // namespace
 
@@ -26,7 +26,7 @@ net::Task<std::optional<Digest>> StockTarget::find(Repository repository, std::s
   if (!answer) co_return std::unexpected(std::move(answer).error());
   if (const std::string cluster(answer->headers.first(kClusterHeader)); is_cluster_id(cluster))
     remote_.learn_cluster(cluster);
-  KR_CO_TRY(const std::string text, co_await answer->read_all(kAnswerBytesMax));
+  KR_CO_TRY(const std::string text, co_await answer->read_all(kIndexResponseBytesMax));
   co_return Digest::parse(text);
 }
 
@@ -40,7 +40,7 @@ net::Task<std::unique_ptr<backend::Download>> StockTarget::open(Repository repos
 
 net::Task<net::HostPort> StockTarget::origin() {
   KR_CO_TRY(auto answer, co_await server_.ask_well(to_stock(api::Request(api::kBuildIndex.origin)), ""));
-  KR_CO_TRY(const std::string text, co_await answer.read_all(kAnswerBytesMax));
+  KR_CO_TRY(const std::string text, co_await answer.read_all(kIndexResponseBytesMax));
   co_return net::parse_host_port(text);
 }
 
@@ -51,14 +51,14 @@ net::Task<void> StockTarget::send(Value value) {
 }
 
 net::Task<void> StockTarget::send_tag(Value value, net::HostPort origin, int depth) {
-  if (depth > kDepthMax) co_return Result<>();
+  if (depth > kAttachmentDepthMax) co_return Result<>();
   const std::string name = value.str();
   KR_CO_TRY(const auto there, co_await find(value.repository, value.tag->str()));
   if (there == value.manifest) co_return Result<>();
   KR_CO_TRY(const auto reached, co_await content_.reach(value.repository, *value.manifest));
   std::vector<net::Task<void>> blobs;
   for (const Digest& digest : reached) blobs.push_back(origins_.send(origin, name, digest));
-  const auto sent = co_await net::parallel(std::move(blobs), kBlobsAtOnce);
+  const auto sent = co_await net::parallel(std::move(blobs), kSentBlobsAtOnce);
   for (const auto& one : sent) KR_CO_CHECK(Result<>(one));
 
   KR_CO_TRY(const auto attached, co_await content_.attached(value.repository, *value.manifest));
@@ -70,7 +70,7 @@ net::Task<void> StockTarget::send_tag(Value value, net::HostPort origin, int dep
   put.headers.set(std::string(kClusterHeader), content_.metadata().here().cluster);
   if (value.version) put.headers.set(std::string(kTagVersionHeader), value.version->str());
   KR_CO_TRY(auto answer, co_await server_.ask_well(std::move(put), ""));
-  KR_CO_CHECK(co_await answer.read_all(kAnswerBytesMax));
+  KR_CO_CHECK(co_await answer.read_all(kIndexResponseBytesMax));
   KR_CO_TRY(const auto stands, co_await find(value.repository, value.tag->str()));
   const bool may_be_later = !remote_.cluster().empty();  // it compared the versions
   if (stands == value.manifest || may_be_later) co_return Result<>();

@@ -8,8 +8,6 @@ namespace {
 constexpr std::size_t kEntriesMax = 100'000;
 constexpr Duration kForgottenAfter = std::chrono::minutes(2);
 
-MonotonicTime now() { return system_clock().monotonic(); }
-
 }  // namespace
 
 Waiting::Waiting(std::string remote)
@@ -66,7 +64,7 @@ void Waiting::set_trouble(std::string why) {
 
 RemoteState Waiting::state() {
   const std::scoped_lock lock(mutex_);
-  const MonotonicTime time = now();
+  const MonotonicTime time = monotonic_now();
   std::erase_if(entries_, [&](const auto& entry) {
     return entry.second.again != MonotonicTime::max() && entry.second.again + kForgottenAfter < time;
   });

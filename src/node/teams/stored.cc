@@ -9,7 +9,7 @@ namespace {
 
 namespace state = metadata::state;
 
-constexpr std::size_t kReadsAtOnce = 16;
+constexpr std::size_t kStoredReadsAtOnce = 16;
 
 net::Task<> add_stored(metadata::Client& metadata, metadata::ShardId shard, std::string prefix, metadata::Read read,
                        std::vector<Usage>& all) {
@@ -37,7 +37,7 @@ net::Task<> add_garbage(metadata::Client& metadata, metadata::ShardId shard, sta
 /// Ends at the first shard that fails, because without a quorum each one would wait for a leader.
 net::Task<> on_each_shard(const metadata::Shards& shards, std::function<net::Task<>(metadata::ShardId)> work) {
   const auto step = [&](std::size_t i) { return work(shards.at(static_cast<std::uint32_t>(i))); };
-  co_return co_await net::for_each_index(shards.count(), kReadsAtOnce, step);
+  co_return co_await net::for_each_index(shards.count(), kStoredReadsAtOnce, step);
 }
 
 }  // namespace

@@ -14,8 +14,8 @@
 namespace kraken::tasks {
 namespace {
 
-constexpr std::size_t kAtOnce = 16;
-constexpr std::uint32_t kPage = 500;
+constexpr std::size_t kRepairsAtOnce = 16;
+constexpr std::uint32_t kRepairPage = 500;
 
 }  // namespace
 
@@ -60,7 +60,7 @@ net::Task<BackendRepair::Looked> BackendRepair::look(Digest digest, metadata::Bl
 
 net::Task<void> BackendRepair::compare_blobs(bool dry_run) {
   for (std::uint32_t i = 0; i < metadata_.shards().count(); ++i) {
-    const metadata::state::ListBlobs all{.after = std::nullopt, .limit = kPage};
+    const metadata::state::ListBlobs all{.after = std::nullopt, .limit = kRepairPage};
     for (metadata::Pages pages(metadata_, metadata_.shards().at(i), all, metadata::Read::kLinearizable);
          pages.has_next();) {
       KR_CO_TRY(const auto page, co_await pages.next());
@@ -68,7 +68,7 @@ net::Task<void> BackendRepair::compare_blobs(bool dry_run) {
       for (const metadata::state::NamedBlob& blob : page.blobs)
         if (blob.row.readable() && !blob.row.backends.empty()) looks.push_back(look(blob.digest, blob.row));
       KR_CO_CHECK(last_->check());
-      const auto looked = co_await net::parallel(std::move(looks), kAtOnce);
+      const auto looked = co_await net::parallel(std::move(looks), kRepairsAtOnce);
       for (const auto& one : looked) {
         if (!one) co_return std::unexpected(one.error());
         if (one->lost_by.empty()) continue;
@@ -161,7 +161,7 @@ net::Task<void> BackendRepair::add_task(Repository repository, std::optional<met
 net::Task<void> BackendRepair::compare_untagged(bool dry_run) {
   const bool any_lost = count("blobs_lost") > 0;
   for (std::uint32_t i = 0; i < metadata_.shards().count(); ++i) {
-    const metadata::state::ListUntagged all{.after = std::nullopt, .limit = kPage};
+    const metadata::state::ListUntagged all{.after = std::nullopt, .limit = kRepairPage};
     for (metadata::Pages pages(metadata_, metadata_.shards().at(i), all, metadata::Read::kLinearizable);
          pages.has_next();) {
       KR_CO_TRY(const auto page, co_await pages.next());
@@ -180,14 +180,14 @@ net::Task<void> BackendRepair::compare_untagged(bool dry_run) {
 
 net::Task<void> BackendRepair::compare_tags(bool dry_run) {
   for (std::string last_repository;;) {
-    KR_CO_TRY(const auto repositories, co_await metadata_.tags.list_repositories(last_repository, kPage));
+    KR_CO_TRY(const auto repositories, co_await metadata_.tags.list_repositories(last_repository, kRepairPage));
     for (const Repository& repository : repositories.repositories) {
-      for (auto pages = tag_pages(metadata_, repository, kPage); pages.has_next();) {
+      for (auto pages = tag_pages(metadata_, repository, kRepairPage); pages.has_next();) {
         KR_CO_TRY(const auto page, co_await pages.next());
         KR_CO_CHECK(last_->check());
         std::vector<net::Task<void>> tags;
         for (const auto& tag : page.tags) tags.push_back(compare_tag(repository, tag, dry_run));
-        const auto compared = co_await net::parallel(std::move(tags), kAtOnce);
+        const auto compared = co_await net::parallel(std::move(tags), kRepairsAtOnce);
         for (const auto& one : compared)
           if (!one) co_return one;
       }

@@ -15,10 +15,10 @@ namespace {
 using metadata::state::NamedManifest;
 using metadata::state::UntaggedManifest;
 
-constexpr std::uint32_t kPage = 500;
+constexpr std::uint32_t kRemovalPage = 500;
 // Entries that share their syncs. Far fewer than the collection has under way: each causes six of its entries, and on
 // busy nodes a removal that outruns it leaves a million tasks, and gives no room back meanwhile.
-constexpr int kAtOnce = 32;
+constexpr int kRemovalsAtOnce = 32;
 constexpr Duration kWorkMax = std::chrono::seconds(30);
 constexpr bool kReleases = false;  // a later pass deletes an index's platforms, and counts them
 
@@ -46,7 +46,7 @@ class Pass {
 
  private:
   net::Task<void> remove_tagged() {
-    for (auto pages = tag_pages(metadata_, repository_, kPage); pages.has_next();) {
+    for (auto pages = tag_pages(metadata_, repository_, kRemovalPage); pages.has_next();) {
       KR_CO_TRY(const auto page, co_await pages.next());
       std::set<Digest> manifests;
       for (const auto& tag : page.tags) {
@@ -69,10 +69,10 @@ class Pass {
   /// Until the time is over or one fails: without a quorum each of the others would wait for its own deadline.
   net::Task<void> in_steps(std::vector<net::Task<void>> deletes) {
     for (auto next = deletes.begin(); next != deletes.end() && !is_over();) {
-      const Throttle::Step step = throttle_.begin_step(kAtOnce);
+      const Throttle::Step step = throttle_.begin_step(kRemovalsAtOnce);
       const auto end = std::ranges::next(next, step.size, deletes.end());
       std::vector some(std::make_move_iterator(std::exchange(next, end)), std::make_move_iterator(end));
-      for (const auto& done : co_await net::parallel(std::move(some), kAtOnce)) KR_CO_CHECK(done);
+      for (const auto& done : co_await net::parallel(std::move(some), kRemovalsAtOnce)) KR_CO_CHECK(done);
       if (progress_) KR_CO_CHECK(progress_(removal_));
       KR_CO_CHECK(co_await throttle_.end_step(step));
     }
@@ -133,7 +133,7 @@ net::Task<RepositoryContent> content_of(catalog::Catalog& catalog, Repository re
   metadata::Client& metadata = catalog.metadata();
   const auto imported = co_await catalog::import_repository(catalog, repository);
   RepositoryContent content;
-  for (auto pages = tag_pages(metadata, repository, kPage); pages.has_next();) {
+  for (auto pages = tag_pages(metadata, repository, kRemovalPage); pages.has_next();) {
     KR_CO_TRY(const auto page, co_await pages.next());
     if (!page.repository_known && !imported) co_return fail(Code::kUnavailable, "{}", imported.error().detail);
     if (!page.repository_known) co_return fail(Code::kNotFound, "repository {} not found", repository.str());

@@ -13,7 +13,7 @@ namespace {
 
 constexpr int kSizeScansMax = 12;
 constexpr std::size_t kDigestsMax = 100'000;
-constexpr std::size_t kReadsAtOnce = 64;
+constexpr std::size_t kSizeReadsAtOnce = 64;
 
 class SizeScan {
  public:
@@ -48,9 +48,9 @@ class SizeScan {
   net::Task<> drain() {
     while (!open_.empty() && may_continue()) {
       std::vector<net::Task<>> reads;
-      for (; !open_.empty() && reads.size() < kReadsAtOnce; open_.pop_back())
+      for (; !open_.empty() && reads.size() < kSizeReadsAtOnce; open_.pop_back())
         reads.push_back(measure(open_.back().first, open_.back().second));
-      for (const auto& done : co_await net::parallel(std::move(reads), kReadsAtOnce)) KR_CO_CHECK(done);
+      for (const auto& done : co_await net::parallel(std::move(reads), kSizeReadsAtOnce)) KR_CO_CHECK(done);
     }
     co_return Result<>();
   }

@@ -22,7 +22,7 @@ using metadata::Read;
 using metadata::ShardId;
 using metadata::state::NamedTag;
 
-constexpr std::uint32_t kPage = 500;
+constexpr std::uint32_t kRetentionPage = 500;
 constexpr std::uint32_t kRemovalsAtOnce = 256;
 /// Of a repository's tags so many may go unasked, even where they are most of them.
 constexpr std::size_t kFew = 10;
@@ -177,7 +177,7 @@ net::Task<RetentionPlan> Retention::plan_by(RetentionRules rules, ShardId shard,
   if (rules.looks_at_pulls()) {
     KR_CO_TRY(noted_for, co_await pulls_noted_for(metadata_));
   }
-  const metadata::state::ListRepositories all{.after = {}, .limit = kPage};
+  const metadata::state::ListRepositories all{.after = {}, .limit = kRetentionPage};
   for (metadata::Pages pages(metadata_, shard, all, Read::kLinearizable); pages.has_next();) {
     KR_CO_TRY(const auto page, co_await pages.next());
     for (const Repository& repository : page.repositories) {

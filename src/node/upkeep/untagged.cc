@@ -13,7 +13,7 @@ namespace {
 using metadata::Read;
 using metadata::ShardId;
 
-constexpr std::uint32_t kPage = 500;
+constexpr std::uint32_t kUntaggedPage = 500;
 
 /// Whether they all had been looked at before.
 net::Task<bool> index_all(metadata::Client& metadata, ShardId shard, Repository repository) {
@@ -39,7 +39,7 @@ net::Task<std::vector<Digest>> next_roots(metadata::Client& metadata, Repository
 
 net::Task<metadata::state::UntaggedAnswer> list_untagged(metadata::Client& metadata, ShardId shard,
                                                          std::optional<metadata::state::NamedManifest> after) {
-  const metadata::state::ListUntagged question{.after = std::move(after), .limit = kPage, .with_opaque = true};
+  const metadata::state::ListUntagged question{.after = std::move(after), .limit = kUntaggedPage, .with_opaque = true};
   for (;;) {
     KR_CO_TRY(auto page, co_await metadata::ask(metadata, shard, question, Read::kLinearizable));
     std::set<Repository> repositories;

@@ -14,8 +14,8 @@ namespace kraken::backend {
 namespace {
 
 constexpr std::string_view kGoogle = "https://storage.googleapis.com";
-constexpr std::size_t kPageBytesMax = 8 << 20;
-constexpr std::size_t kPageKeysMax = 1000;
+constexpr std::size_t kGcsPageBytesMax = 8 << 20;
+constexpr std::size_t kGcsPageKeysMax = 1000;
 constexpr int kWritesMax = 3;
 // The first character behind the slash. Keys begin with a letter or a digit, and those come later.
 constexpr std::string_view kBehindSlash = "0";
@@ -94,7 +94,7 @@ net::Task<Gcs::Forms> Gcs::forms() {
 net::Task<gcs_json::Stored> Gcs::stored(std::string name) {
   GcsRequest request{.target = service_.object(name, {{"fields", "size,generation,md5Hash,metadata"}}), .name = name};
   KR_CO_TRY(auto response, co_await service_.ask(std::move(request)));
-  KR_CO_TRY(const std::string text, co_await response.read_all(kPageBytesMax));
+  KR_CO_TRY(const std::string text, co_await response.read_all(kGcsPageBytesMax));
   co_return gcs_json::parse_stored(text);
 }
 
@@ -132,7 +132,7 @@ net::Task<std::unique_ptr<Download>> Gcs::open_range(std::string key, std::uint6
 
 net::Task<KeyPage> Gcs::page(std::string_view form, KeysAsked asked) {
   GcsService::Query query{{"prefix", std::string(form) + asked.prefix},
-                          {"maxResults", std::to_string(std::min(asked.limit, kPageKeysMax))},
+                          {"maxResults", std::to_string(std::min(asked.limit, kGcsPageKeysMax))},
                           {"fields", "items(name,size),prefixes,nextPageToken"}};
   if (asked.wants_folders) query.emplace_back("delimiter", "/");
   if (!asked.after.empty()) {
@@ -142,7 +142,7 @@ net::Task<KeyPage> Gcs::page(std::string_view form, KeysAsked asked) {
   }
   if (!asked.next.empty()) query.emplace_back("pageToken", asked.next);
   KR_CO_TRY(auto response, co_await service_.ask({.target = service_.objects(query)}));
-  KR_CO_TRY(const std::string text, co_await response.read_all(kPageBytesMax));
+  KR_CO_TRY(const std::string text, co_await response.read_all(kGcsPageBytesMax));
   KR_CO_TRY(KeyPage page, gcs_json::parse_page(text));
   for (auto* const names : {&page.keys, &page.folders})
     for (std::string& name : *names) name.erase(0, name.starts_with(form) ? form.size() : 0);

@@ -10,6 +10,7 @@
 #include "storage/backend/dates.h"
 #include "storage/backend/egress_policy.h"
 #include "storage/backend/gcs/gcs_json.h"
+#include "storage/backend/http_service.h"
 #include "storage/backend/secret_file.h"
 
 namespace kraken::backend {
@@ -19,13 +20,12 @@ using namespace std::chrono_literals;
 
 constexpr std::string_view kScope = "https://www.googleapis.com/auth/devstorage.read_write";
 constexpr std::string_view kScopeToImpersonate = "https://www.googleapis.com/auth/iam";
-constexpr const char* kInstanceServer = "metadata.google.internal";
+constexpr const char* kGoogleInstanceServer = "metadata.google.internal";
 constexpr const char* kInstanceToken = "/computeMetadata/v1/instance/service-accounts/default/token";
 constexpr Duration kTokenLastsMax = 24h;
-constexpr Duration kDialTimeout = 5s;
-constexpr std::size_t kAnswerBytesMax = 64 << 10;
-constexpr std::uint64_t kFileBytesMax = 64 << 10;
-constexpr std::size_t kMessageShown = 200;
+constexpr Duration kGcsLoginDialTimeout = 5s;
+constexpr std::size_t kGcsLoginBytesMax = 64 << 10;
+constexpr std::uint64_t kGcsKeyFileBytesMax = 64 << 10;
 
 bool is_visible(std::string_view text) {
   return !text.empty() && std::ranges::all_of(text, [](char c) { return c > ' ' && c < '\x7f'; });
@@ -124,7 +124,7 @@ Result<GcsIdentity> GcsIdentity::parse(std::string_view text) {
 Result<std::optional<GcsLogin::Who>> GcsLogin::who(const config::GcsBackend& settings,
                                                    const config::Environment& environment) {
   if (settings.credentials == "instance") {
-    auto server = http::parse_url("http://" + environment("GCE_METADATA_HOST").value_or(kInstanceServer));
+    auto server = http::parse_url("http://" + environment("GCE_METADATA_HOST").value_or(kGoogleInstanceServer));
     if (!server) return fail(Code::kInvalidArgument, "GCE_METADATA_HOST is not a valid host");
     return GcsInstance{.server = *std::move(server)};
   }
@@ -134,7 +134,7 @@ Result<std::optional<GcsLogin::Who>> GcsLogin::who(const config::GcsBackend& set
   const bool is_emulator = settings.credentials.empty() && settings.endpoint.starts_with("http://");
   if (!is_emulator && json.empty() && file.empty()) file = environment("GOOGLE_APPLICATION_CREDENTIALS").value_or("");
   if (!file.empty()) {
-    KR_TRY(json, file::read_all(file, kFileBytesMax));
+    KR_TRY(json, file::read_all(file, kGcsKeyFileBytesMax));
   }
   const std::string type = parse_message<CredentialsType>(json).value_or(CredentialsType()).type;
   if (is_identity || (settings.credentials.empty() && type == "external_account")) {
@@ -232,11 +232,11 @@ net::Task<std::string> GcsLogin::answer_of(http::Url server, Named named, http::
   request.port = server.port;
   request.target = server.target;
   if (server.scheme == "https") request.tls = elsewhere_.tls;
-  request.dial_timeout = kDialTimeout;
+  request.dial_timeout = kGcsLoginDialTimeout;
   request.timeout = 30s;
   if (named == Named::kByFile) KR_CO_CHECK(co_await restrict_egress(client_, storage_, request, elsewhere_.allowed));
   KR_CO_TRY(auto response, co_await client_.send(std::move(request)));
-  KR_CO_TRY(std::string text, co_await response.read_all(kAnswerBytesMax));
+  KR_CO_TRY(std::string text, co_await response.read_all(kGcsLoginBytesMax));
   if (response.status == 200) co_return text;
   const auto said = gcs_json::parse_refusal(text);
   const bool may_pass = response.status >= 500 || response.status == 429;

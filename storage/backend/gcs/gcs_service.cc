@@ -12,8 +12,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::size_t kAnswerBytesMax = 1 << 20;
-constexpr std::size_t kMessageShown = 300;
+constexpr std::size_t kGcsResponseBytesMax = 1 << 20;
+constexpr std::size_t kGcsMessageShown = 300;
 constexpr int kMoreWanted = 308;
 
 /// All but letters, digits and -_.~ , slashes too: the whole name is one part of the path.
@@ -37,7 +37,7 @@ std::string with_query(std::string target, const GcsService::Query& query) {
   return target;
 }
 
-Code meaning_of(int status) {
+Code gcs_code(int status) {
   switch (status) {
     case 401:
     case 403:
@@ -113,7 +113,7 @@ net::Task<http::ClientResponse> GcsService::ask(GcsRequest request) {
       login_->drop(token);
       continue;
     }
-    const auto text = co_await response.read_all(kAnswerBytesMax);
+    const auto text = co_await response.read_all(kGcsResponseBytesMax);
     Error error = as_refusal(refusal(request, response.status, text.value_or("")), response);
     if (response.status == 401) error.refused = Refused::kLogin;
     co_return std::unexpected(std::move(error));
@@ -122,7 +122,7 @@ net::Task<http::ClientResponse> GcsService::ask(GcsRequest request) {
 
 net::Task<WholeAnswer> GcsService::change(GcsRequest request) {
   auto response = co_await ask(std::move(request));
-  co_return co_await answer_to_change(std::move(response), kAnswerBytesMax);
+  co_return co_await answer_to_change(std::move(response), kGcsResponseBytesMax);
 }
 
 Error GcsService::refusal(const GcsRequest& request, int status, std::string_view text) const {
@@ -131,7 +131,7 @@ Error GcsService::refusal(const GcsRequest& request, int status, std::string_vie
   const auto said = gcs_json::parse_refusal(text);
   const std::string_view message = said ? trim_end(said->message, ".") : std::string_view();
   const std::string what = fmt::format("{} of {}/{}: HTTP {}{}{:.{}}", http::name_of(request.method), access_.bucket,
-                                       request.name, status, message.empty() ? "" : ": ", message, kMessageShown);
+                                       request.name, status, message.empty() ? "" : ": ", message, kGcsMessageShown);
   // Of an upload that begins, and of a list, only the bucket can be missing.
   const bool is_about_bucket = request.name.empty() || request.method == http::Method::kPost;
   if (status == 404 && (is_about_bucket || text.contains("bucket does not exist")))
@@ -139,7 +139,7 @@ Error GcsService::refusal(const GcsRequest& request, int status, std::string_vie
   if (status == 401 && login_ == nullptr) return {Code::kDenied, what + "; set `access_file` to a service account key"};
   if (status == 400 && (message.contains("MD5") || message.contains("md5"))) return {Code::kDigestMismatch, what};
   if (said && said->reason.ends_with("ateLimitExceeded")) return {Code::kOverloaded, what};
-  return {meaning_of(status), what};
+  return {gcs_code(status), what};
 }
 
 }  // namespace kraken::backend

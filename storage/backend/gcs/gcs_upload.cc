@@ -68,7 +68,7 @@ net::Task<Progress> put(const Session& session, std::uint64_t from, std::uint64_
 }
 
 /// Sends what the service lacks, until it lacks nothing. After a failure it is asked what it has.
-net::Task<void> send_all(const Session& session) {
+net::Task<void> send_chunks(const Session& session) {
   Error why{Code::kUnavailable, session.name + ": the resumable upload is making no progress"};
   std::uint64_t kept = 0;
   bool is_kept_known = true;
@@ -90,7 +90,7 @@ net::Task<void> send_all(const Session& session) {
 }
 
 /// Only the path of what the service names is used: the session is where it was begun, and no answer leads elsewhere.
-Result<std::string> target_of(std::string_view location) {
+Result<std::string> session_target(std::string_view location) {
   if (location.starts_with('/')) return std::string(location);
   auto url = http::parse_url(location);
   if (!url) return fail(Code::kProtocol, "the server started an upload without a valid Location header");
@@ -156,9 +156,9 @@ net::Task<void> upload(GcsService& service, gcs_json::Intended object, File file
     begin.headers.set("X-Upload-Content-Length", std::to_string(file.bytes));
     begin.body = gcs_json::of(object);
     KR_CO_TRY(const WholeAnswer begun, co_await service.change(std::move(begin)));
-    KR_CO_TRY(std::string target, target_of(begun.headers.first("Location")));
+    KR_CO_TRY(std::string target, session_target(begun.headers.first("Location")));
     const Session session{service, object.name, file, chunk_bytes, std::move(target)};
-    auto sent = co_await send_all(session);
+    auto sent = co_await send_chunks(session);
     if (sent || sent.error().code != Code::kNotFound) co_return sent;
     // The service has forgotten the session, and what it had of the file.
     if (sessions < kSessionsMax) continue;

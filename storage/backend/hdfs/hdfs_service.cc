@@ -15,18 +15,17 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::size_t kAnswerBytesMax = 8 << 20;
-constexpr std::size_t kRefusalBytesMax = 64 << 10;
-constexpr std::size_t kMessageShown = 200;
+constexpr std::size_t kHdfsResponseBytesMax = 8 << 20;
+constexpr std::size_t kHdfsRefusalBytesMax = 64 << 10;
 constexpr int kDataNodesMax = 3;  // that are tried for one file
-constexpr Duration kDialTimeout = 2s;
+constexpr Duration kHdfsDialTimeout = 2s;
 constexpr Duration kFirstTimeout = 5s;  // of a read, before the other NameNodes are tried
 
-struct Meaning {
+struct HdfsException {
   std::string_view exception;
   Code code;
 };
-constexpr Meaning kMeanings[] = {
+constexpr HdfsException kHdfsExceptions[] = {
     {"FileNotFoundException", Code::kNotFound},
     {"AccessControlException", Code::kDenied},
     {"AuthorizationException", Code::kDenied},
@@ -66,13 +65,13 @@ Error refusal(const http::ClientRequest& request, int status, std::string_view t
   }
   const std::string what =
       fmt::format("{} {}: {:.{}}", from, said->exception, without_token(said->message, request.target), kMessageShown);
-  const auto* const meaning = std::ranges::find(kMeanings, said->exception, &Meaning::exception);
-  if (meaning != std::end(kMeanings)) return {meaning->code, what};
+  const auto* const meaning = std::ranges::find(kHdfsExceptions, said->exception, &HdfsException::exception);
+  if (meaning != std::end(kHdfsExceptions)) return {meaning->code, what};
   // What is left of 403 passes: another NameNode is active, this one starts, or too few DataNodes have room.
   return {status == 400 ? Code::kInvalidArgument : status == 401 ? Code::kDenied : Code::kUnavailable, what};
 }
 
-std::string target_of(const HdfsRequest& request, const std::string& username, const std::string& token) {
+std::string hdfs_target(const HdfsRequest& request, const std::string& username, const std::string& token) {
   std::string target = fmt::format("/webhdfs/v1{}?op={}", http::segments_escape(request.path), request.operation);
   // Beside a token a name would have to be the token's own.
   if (!token.empty()) {
@@ -93,7 +92,7 @@ http::ClientRequest request_to(std::string host, std::uint16_t port, http::Metho
   // The first is wanted where browsers are kept from sending forged requests, the second by HttpFS.
   request.headers = {{"X-XSRF-HEADER", "kraken"}, {"Content-Type", "application/octet-stream"}};
   // Times are for silence, never for length: a blob may take an hour.
-  request.dial_timeout = kDialTimeout;
+  request.dial_timeout = kHdfsDialTimeout;
   request.timeout = 30s;
   request.idle_timeout = 30s;
   return request;
@@ -116,7 +115,7 @@ net::Task<std::string> HdfsService::token() {
 net::Task<http::ClientResponse> HdfsService::send(http::ClientRequest request) {
   KR_CO_TRY(auto response, co_await client_.send(request));
   if (response.status / 100 == 2 || response.status == 307) co_return response;
-  const auto text = co_await response.read_all(kRefusalBytesMax);
+  const auto text = co_await response.read_all(kHdfsRefusalBytesMax);
   Error error = as_refusal(refusal(request, response.status, text.value_or("")), response);
   if (response.status == 401) error.refused = Refused::kLogin;
   co_return std::unexpected(std::move(error));
@@ -125,7 +124,7 @@ net::Task<http::ClientResponse> HdfsService::send(http::ClientRequest request) {
 /// The one that worked last is asked first.
 net::Task<http::ClientResponse> HdfsService::ask_namenode(HdfsRequest request) {
   KR_CO_TRY(const std::string token, co_await this->token());
-  const std::string target = target_of(request, access_.username, token);
+  const std::string target = hdfs_target(request, access_.username, token);
   const std::size_t count = access_.namenodes.size();
   std::vector<std::size_t> order;
   for (std::size_t next = active_; order.size() < count; ++next) order.push_back(next % count);
@@ -159,11 +158,11 @@ net::Task<std::string> HdfsService::ask(HdfsRequest request) {
   const bool is_change = request.method != http::Method::kGet;
   auto response = co_await ask_namenode(std::move(request));
   if (is_change) {
-    KR_CO_TRY(auto answer, co_await answer_to_change(std::move(response), kAnswerBytesMax));
+    KR_CO_TRY(auto answer, co_await answer_to_change(std::move(response), kHdfsResponseBytesMax));
     co_return std::move(answer.text);
   }
   if (!response) co_return std::unexpected(std::move(response).error());
-  co_return co_await response->read_all(kAnswerBytesMax);
+  co_return co_await response->read_all(kHdfsResponseBytesMax);
 }
 
 net::Task<hdfs_json::Status> HdfsService::status(std::string path) {

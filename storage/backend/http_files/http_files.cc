@@ -16,7 +16,7 @@ std::optional<std::uint64_t> size_in(std::string_view content_range) {
   return parse_number<std::uint64_t>(content_range.substr(slash + 1));
 }
 
-std::unexpected<Error> only_read() { return fail(Code::kUnsupported, "the http backend is read-only"); }
+std::unexpected<Error> http_is_read_only() { return fail(Code::kUnsupported, "the http backend is read-only"); }
 
 }  // namespace
 
@@ -63,9 +63,9 @@ net::Task<std::unique_ptr<Download>> HttpFiles::open(std::string key, std::uint6
   co_return co_await body_of(std::move(response), skipped);
 }
 
-net::Task<std::vector<std::string>> HttpFiles::list(std::string, std::size_t) { co_return only_read(); }
-net::Task<void> HttpFiles::write(std::string, File) { co_return only_read(); }
-net::Task<void> HttpFiles::put(std::string, std::string) { co_return only_read(); }
-net::Task<void> HttpFiles::remove(std::string) { co_return only_read(); }
+net::Task<std::vector<std::string>> HttpFiles::list(std::string, std::size_t) { co_return http_is_read_only(); }
+net::Task<void> HttpFiles::write(std::string, File) { co_return http_is_read_only(); }
+net::Task<void> HttpFiles::put(std::string, std::string) { co_return http_is_read_only(); }
+net::Task<void> HttpFiles::remove(std::string) { co_return http_is_read_only(); }
 
 }  // namespace kraken::backend

@@ -12,7 +12,7 @@ namespace {
 using resp::Reply;
 
 constexpr std::size_t kReadBytesMax = 1 << 20;  // of one command; that much is kept in memory for each download
-constexpr std::uint64_t kPartsMax = 1'000'000;
+constexpr std::uint64_t kRedisPartsMax = 1'000'000;
 constexpr int kScansMax = 10'000;
 constexpr std::string_view kKeysAScan = "1000";
 
@@ -136,7 +136,7 @@ net::Task<Redis::Stored> Redis::read_index(std::string key) {
   const auto part_bytes = parse_number<std::uint64_t>(reply.items[1].text);
   Stored stored{.bytes = bytes.value_or(0), .part_bytes = part_bytes.value_or(0)};
   const bool is_index = stored.bytes > 0 && stored.part_bytes > 0 && stored.part_bytes <= resp::kStringBytesMax &&
-                        (stored.bytes - 1) / stored.part_bytes < kPartsMax;
+                        (stored.bytes - 1) / stored.part_bytes < kRedisPartsMax;
   if (!is_index) co_return fail(Code::kNotFound, "redis: the hash at {} is not a blob index", key);
   if (const auto digest = Digest::from_hex(reply.items[2].text)) stored.digest = *digest;
   co_return stored;
@@ -169,7 +169,7 @@ boost::asio::awaitable<Error> Redis::incomplete(std::string key, Stored stored) 
 net::Task<void> Redis::write(std::string key, File file) {
   Stored stored{.bytes = file.bytes};
   if (file.bytes > options_.part_bytes) stored.part_bytes = options_.part_bytes;
-  if (stored.parts() > kPartsMax)
+  if (stored.parts() > kRedisPartsMax)
     co_return fail(Code::kTooLarge, "{} is too large: it needs {} parts of {} bytes", key, stored.parts(),
                    stored.part_bytes);
   // An earlier value may be of another type, or have other parts. This also tells early whether we are let in.

@@ -15,12 +15,12 @@
 namespace kraken::backend {
 namespace {
 
-constexpr Duration kDialTimeout = std::chrono::seconds(5);
+constexpr Duration kRedisDialTimeout = std::chrono::seconds(5);
 // Times are for silence, never for length.
 constexpr std::uint64_t kFlowBytes = 64 << 10;
 constexpr Duration kFlowWithin = std::chrono::seconds(30);
 constexpr Duration kReplyWithin = std::chrono::seconds(5);  // for commands that neither carry a file nor block
-constexpr std::size_t kBufferBytes = 64 << 10;
+constexpr std::size_t kRedisBufferBytes = 64 << 10;
 constexpr std::size_t kBusyMax = 64;  // connections of one loop to one node
 constexpr std::size_t kIdleMax = 8;
 constexpr std::size_t kPoolsMax = 10'000;
@@ -122,14 +122,14 @@ net::Task<void> RedisNodes::wait_for_replicas(Connection& connection, std::optio
 }
 
 net::Task<std::unique_ptr<RedisNodes::Connection>> RedisNodes::connect(net::HostPort node) {
-  KR_CO_TRY(auto socket, co_await net::dial(node.host, node.port, kDialTimeout));
+  KR_CO_TRY(auto socket, co_await net::dial(node.host, node.port, kRedisDialTimeout));
   KR_CO_CHECK(check_place(node, socket));
   auto connection = std::make_unique<Connection>(std::move(socket));
   connection->generation = generation_;
   // A cluster has one login. It goes to nodes as well that only another node named, since that one has read it already.
   const RedisLogin& login = sentinel_login_ && is_configured(node) ? *sentinel_login_ : login_;
   if (login.tls != nullptr) {
-    connection->watchdog.arm(kDialTimeout);
+    connection->watchdog.arm(kRedisDialTimeout);
     const auto secured = co_await connection->stream.secure(*login.tls, node.host, &connection->watchdog);
     if (!secured)
       co_return std::unexpected(secured.error().within(fmt::format("TLS to redis {}:{}", node.host, node.port)));
@@ -208,7 +208,7 @@ net::Task<resp::Reply> RedisNodes::exchange(Connection& connection, RedisCommand
     KR_CO_CHECK(co_await net::write_all(connection.stream, resp::kLineEnd, &connection.watchdog));
   }
 
-  std::vector<char> buffer(kBufferBytes);
+  std::vector<char> buffer(kRedisBufferBytes);
   std::string_view unread;
   for (int before = asking ? 1 : 0;; --before) {  // ASKING has a reply of its own
     resp::Parser parser;

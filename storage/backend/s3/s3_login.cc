@@ -10,6 +10,7 @@
 #include "src/net/file_pool.h"
 #include "storage/backend/dates.h"
 #include "storage/backend/s3/s3_xml.h"
+#include "storage/backend/http_service.h"
 #include "storage/backend/secret_file.h"
 
 namespace kraken::backend {
@@ -17,15 +18,14 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::size_t kAnswerBytesMax = 64 << 10;
+constexpr std::size_t kS3LoginBytesMax = 64 << 10;
 constexpr std::uint64_t kProfileBytesMax = 1 << 20;
-constexpr std::size_t kMessageShown = 200;
 constexpr Duration kLastsUnsaid = 15min;
 
 // "Container credential provider", "IMDS credential provider" in AWS's guide to its SDKs.
 constexpr const char* kContainerServer = "http://169.254.170.2";
 constexpr std::string_view kPlainServers[] = {"169.254.170.2", "169.254.170.23", "fd00:ec2::23"};
-constexpr const char* kInstanceServer = "http://169.254.169.254";
+constexpr const char* kAwsInstanceServer = "http://169.254.169.254";
 constexpr const char* kInstanceRoles = "/latest/meta-data/iam/security-credentials/";
 
 using Who = S3Login::Who;
@@ -51,7 +51,7 @@ Result<Who> fixed(const config::S3Backend& settings, const Variables& variables)
               "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or set `credentials: instance` to use this host's role");
 }
 
-Result<sigv4::Credentials> keys_of(const S3Profile& profile) {
+Result<sigv4::Credentials> credentials_of(const S3Profile& profile) {
   const auto text = file::read_all(profile.file, kProfileBytesMax);
   if (!text) return fail(Code::kDenied, "cannot read AWS's credentials file: {}", text.error().detail);
   sigv4::Credentials keys;
@@ -77,7 +77,7 @@ Result<Who> profile(const Variables& variables) {
   S3Profile profile{.file = variables["AWS_SHARED_CREDENTIALS_FILE"], .name = variables["AWS_PROFILE"]};
   if (profile.file.empty() && !variables["HOME"].empty()) profile.file = variables["HOME"] + "/.aws/credentials";
   if (profile.name.empty()) profile.name = "default";
-  KR_CHECK(keys_of(profile));
+  KR_CHECK(credentials_of(profile));
   return profile;
 }
 
@@ -122,7 +122,7 @@ Result<Who> web_identity(const config::S3Backend& settings, const Variables& var
 
 Result<Who> instance(const Variables& variables) {
   const std::string named = variables["AWS_EC2_METADATA_SERVICE_ENDPOINT"];
-  auto server = http::parse_url(named.empty() ? kInstanceServer : named);
+  auto server = http::parse_url(named.empty() ? kAwsInstanceServer : named);
   if (!server) return fail(Code::kInvalidArgument, "AWS_EC2_METADATA_SERVICE_ENDPOINT is not a valid URL");
   return S3Instance{.server = *std::move(server)};
 }
@@ -234,7 +234,7 @@ net::Task<std::string> S3Login::text_from(http::Url url, http::Method method, ht
   request.timeout = 10s;
   request.bypasses_proxy = !std::holds_alternative<S3Identity>(who_);
   KR_CO_TRY(auto response, co_await client_.send(std::move(request)));
-  KR_CO_TRY(std::string text, co_await response.read_all(kAnswerBytesMax));
+  KR_CO_TRY(std::string text, co_await response.read_all(kS3LoginBytesMax));
   if (response.status == 200) co_return text;
   const auto said = s3_xml::parse_refusal(text);
   const bool may_pass = response.status >= 500 || response.status == 429;
@@ -244,7 +244,7 @@ net::Task<std::string> S3Login::text_from(http::Url url, http::Method method, ht
 }
 
 net::Task<S3Login::Given> S3Login::read_profile(S3Profile profile) {
-  KR_CO_TRY(auto keys, co_await files_.run([&profile] { return keys_of(profile); }));
+  KR_CO_TRY(auto keys, co_await files_.run([&profile] { return credentials_of(profile); }));
   co_return Given{.login = std::move(keys), .lasts = 2min};
 }
 

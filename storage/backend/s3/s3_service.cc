@@ -21,8 +21,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::size_t kAnswerBytesMax = 1 << 20;
-constexpr std::size_t kMessageShown = 200;
+constexpr std::size_t kS3ResponseBytesMax = 1 << 20;
 constexpr Duration kClockForgiven = 14min;        // S3's limit is 15
 constexpr std::uint64_t kExpectedFrom = 1 << 20;  // bytes of a body
 constexpr int kCorrectionsMax = 2;                // one for each thing that can be corrected
@@ -53,7 +52,7 @@ constexpr Meaning kMeanings[] = {
     {"OperationAborted", Code::kUnavailable, ""},
 };
 
-Code meaning_of(int status) {
+Code s3_code(int status) {
   switch (status) {
     case 404:
       return Code::kNotFound;
@@ -187,7 +186,7 @@ net::Task<http::ClientResponse> S3Service::ask(S3Request request) {
       continue;
     }
     if (corrections < kCorrectionsMax && correct(response, used)) continue;
-    const auto text = co_await response.read_all(kAnswerBytesMax);
+    const auto text = co_await response.read_all(kS3ResponseBytesMax);
     const std::string_view said = text ? std::string_view(*text) : std::string_view();
     const auto reason = s3_xml::parse_refusal(said);
     if (reason && (reason->code == "InvalidRequest" || reason->code == "MissingContentMD5") && lacks_md5()) {
@@ -223,7 +222,7 @@ Result<S3Service::Server> S3Service::follow(std::string_view location, const std
 
 net::Task<WholeAnswer> S3Service::change(S3Request request) {
   auto response = co_await ask(std::move(request));
-  co_return co_await answer_to_change(std::move(response), kAnswerBytesMax);
+  co_return co_await answer_to_change(std::move(response), kS3ResponseBytesMax);
 }
 
 bool S3Service::correct(const http::ClientResponse& response, const Terms& used) {
@@ -260,7 +259,7 @@ Error S3Service::refusal(const S3Request& request, int status, std::string_view 
             fmt::format("{}; the credentials are invalid or lack the permission {}", what, right_for(request))};
   if (said && said->code == "AccessDenied")
     return {Code::kDenied, fmt::format("{}; the access key needs the permission {}", what, right_for(request))};
-  return {meaning_of(status), what};
+  return {s3_code(status), what};
 }
 
 }  // namespace kraken::backend

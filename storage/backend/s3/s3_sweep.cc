@@ -6,7 +6,7 @@
 namespace kraken::backend {
 namespace {
 
-constexpr std::size_t kPageBytesMax = 8 << 20;
+constexpr std::size_t kUploadListBytesMax = 8 << 20;
 constexpr int kPagesMax = 1000;
 
 }  // namespace
@@ -22,7 +22,7 @@ net::Task<std::size_t> sweep_uploads(S3Service& service, std::string prefix, Dur
     }
     KR_CO_TRY(auto response, co_await service.ask(std::move(request)));
     const auto now = parse_time(std::string(response.headers.first("Date")), kHttpDate);
-    KR_CO_TRY(const std::string body, co_await response.read_all(kPageBytesMax));
+    KR_CO_TRY(const std::string body, co_await response.read_all(kUploadListBytesMax));
     KR_CO_TRY(page, s3_xml::parse_uploads(body));
     for (const s3_xml::Upload& upload : page.uploads) {
       const auto begun = parse_time(upload.begun, kIsoDate);

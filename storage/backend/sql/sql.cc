@@ -11,8 +11,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Duration kAnswerMax = 30s;
-constexpr int kTriesMax = 5;  // while other transactions are in the way
+constexpr Duration kQueryTimeout = 30s;
+constexpr int kTransactionTriesMax = 5;  // while other transactions are in the way
 constexpr auto kPause = 20ms;
 
 Result<sql_table::Tag> tag_of(const std::string& key) {
@@ -48,7 +48,7 @@ net::Task<std::vector<std::string>> Sql::ask(Work work) {
     job->done.notify();
   });
   if (!is_taken) co_return fail(Code::kOverloaded, "too many queries are queued for the database");
-  KR_CO_CHECK(co_await job->done.wait(seen, kAnswerMax));
+  KR_CO_CHECK(co_await job->done.wait(seen, kQueryTimeout));
   co_return std::move(job->answer);
 }
 
@@ -61,7 +61,7 @@ net::Task<void> Sql::change(Work work) {
 Sql::Answer Sql::answer(const Work& work) {
   const auto patiently = [&work](SqlClient& client) {
     Answer tried = work(client);
-    for (int tries = 1; tries < kTriesMax && !tried && tried.error().code == Code::kConflict; ++tries) {
+    for (int tries = 1; tries < kTransactionTriesMax && !tried && tried.error().code == Code::kConflict; ++tries) {
       std::this_thread::sleep_for(kPause * tries);
       tried = work(client);
     }

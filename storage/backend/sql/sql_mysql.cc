@@ -30,14 +30,14 @@ constexpr std::string_view kCollation =
     "WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME = 'tags' AND COLUMN_NAME = 'tag'";
 
 /// Stock's, but that names are told apart by their bytes.
-constexpr std::string_view kTable =
+constexpr std::string_view kMysqlTable =
     "CREATE TABLE IF NOT EXISTS tags ("
     "id bigint unsigned NOT NULL AUTO_INCREMENT PRIMARY KEY, repository varchar(255) NOT NULL, "
     "tag varchar(128) NOT NULL, image_id varchar(2056) NOT NULL, created_at datetime NULL, updated_at datetime NULL, "
     "KEY repository (repository), UNIQUE KEY repository_tag (repository, tag)"
     ") CHARACTER SET utf8mb4 COLLATE utf8mb4_bin";
 
-constexpr std::string_view kUpsert =
+constexpr std::string_view kMysqlUpsert =
     "INSERT INTO tags (repository, tag, image_id, created_at, updated_at) "
     "VALUES (?, ?, ?, CURRENT_TIMESTAMP, CURRENT_TIMESTAMP) ON DUPLICATE KEY UPDATE "
     "updated_at = IF(CAST(tag AS BINARY) = CAST(VALUES(tag) AS BINARY), VALUES(updated_at), updated_at), "
@@ -53,7 +53,7 @@ bool means_read_only(unsigned number) {
 }
 
 /// `lost`: what it means that the connection is gone.
-Code meaning_of(unsigned number, Code lost) {
+Code mysql_code(unsigned number, Code lost) {
   if (means_read_only(number)) return Code::kDenied;
   switch (number) {
     case ER_LOCK_DEADLOCK:
@@ -87,31 +87,31 @@ unsigned seconds(Duration wanted, Duration otherwise) {
   return static_cast<unsigned>(std::max<std::int64_t>(1, std::chrono::ceil<std::chrono::seconds>(taken).count()));
 }
 
-struct CloseConnection {
+struct CloseMysql {
   void operator()(MYSQL* connection) const { ::mysql_close(connection); }
 };
-struct CloseStatement {
+struct CloseMysqlStatement {
   void operator()(MYSQL_STMT* statement) const { ::mysql_stmt_close(statement); }
 };
-using Connection = std::unique_ptr<MYSQL, CloseConnection>;
-using Statement = std::unique_ptr<MYSQL_STMT, CloseStatement>;
+using MysqlConnection = std::unique_ptr<MYSQL, CloseMysql>;
+using MysqlStatement = std::unique_ptr<MYSQL_STMT, CloseMysqlStatement>;
 
 class Mysql final : public SqlClient {
  public:
-  Mysql(Connection connection, std::string host) : connection_(std::move(connection)), host_(std::move(host)) {}
+  Mysql(MysqlConnection connection, std::string host) : connection_(std::move(connection)), host_(std::move(host)) {}
 
   Result<> prepare_session() {
     KR_CHECK(run(std::string(kSession), {}));
     KR_TRY(auto collation, run(std::string(kCollation), {}));
     if (collation.empty()) {
-      KR_CHECK(run(std::string(kTable), {}));
+      KR_CHECK(run(std::string(kMysqlTable), {}));
       KR_TRY(collation, run(std::string(kCollation), {}));
     }
     tells_bytes_apart_ = !collation.empty() && collation[0][0].ends_with("_bin");
     return {};
   }
 
-  std::string_view upsert() const override { return kUpsert; }
+  std::string_view upsert() const override { return kMysqlUpsert; }
   std::string by_bytes(std::string_view column) const override {
     if (tells_bytes_apart_) return std::string(column);  // a cast would keep the table's index from being used
     return fmt::format("CAST({} AS BINARY)", column);
@@ -122,7 +122,7 @@ class Mysql final : public SqlClient {
 
  private:
   Result<std::vector<Row>> execute(const std::string& statement, const std::vector<std::string>& values) override {
-    const Statement prepared(::mysql_stmt_init(connection_.get()));
+    const MysqlStatement prepared(::mysql_stmt_init(connection_.get()));
     if (!prepared) return fail(Code::kOverloaded, "mysql {}: out of memory allocating a statement", host_);
     if (::mysql_stmt_prepare(prepared.get(), statement.data(), statement.size()) != 0)
       return failed(*prepared, Code::kClosed);
@@ -143,7 +143,7 @@ class Mysql final : public SqlClient {
   std::unexpected<Error> failed(MYSQL_STMT& statement, Code lost) {
     const unsigned number = ::mysql_stmt_errno(&statement);
     if (means_read_only(number)) is_read_only = true;
-    return fail(meaning_of(number, lost), "mysql {}: {} ({})", host_, ::mysql_stmt_error(&statement), number);
+    return fail(mysql_code(number, lost), "mysql {}: {} ({})", host_, ::mysql_stmt_error(&statement), number);
   }
 
   /// A row is fetched for its lengths first, then each value.
@@ -175,7 +175,7 @@ class Mysql final : public SqlClient {
     }
   }
 
-  const Connection connection_;
+  const MysqlConnection connection_;
   const std::string host_;
   bool tells_bytes_apart_ = false;
 };
@@ -215,7 +215,7 @@ Result<std::unique_ptr<SqlClient>> open_mysql(config::MysqlServer server, const 
   if (!tls.ca.empty() && server.tls == Tls::kIfOffered) server.tls = Tls::kVerified;
   // The library's first call must not come from two threads at once.
   static const bool is_ready = ::mysql_library_init(0, nullptr, nullptr) == 0;
-  Connection connection(is_ready ? ::mysql_init(nullptr) : nullptr);
+  MysqlConnection connection(is_ready ? ::mysql_init(nullptr) : nullptr);
   if (!connection) return fail(Code::kOverloaded, "mysql {}: out of memory allocating a connection", server.host);
   set_options(*connection, server, tls);
   if (::mysql_real_connect(connection.get(), server.host.c_str(), server.user.c_str(), server.password.c_str(),
@@ -229,7 +229,7 @@ Result<std::unique_ptr<SqlClient>> open_mysql(config::MysqlServer server, const 
     // Of a connection that stood, it would only mean that it is gone.
     const bool is_not_trusted = number == CR_SSL_CONNECTION_ERROR;
     return std::unexpected(
-        Error{is_not_trusted ? Code::kDenied : meaning_of(number, Code::kUnavailable),
+        Error{is_not_trusted ? Code::kDenied : mysql_code(number, Code::kUnavailable),
               fmt::format("mysql {}: {} ({}){}", server.host, ::mysql_error(connection.get()), number, cure),
               number == ER_ACCESS_DENIED_ERROR ? Refused::kLogin : Refused::kNothing});
   }

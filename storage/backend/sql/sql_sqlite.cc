@@ -20,7 +20,7 @@ constexpr std::string_view kUpsert =
     "VALUES (?, ?, ?, CURRENT_TIMESTAMP, CURRENT_TIMESTAMP) ON CONFLICT (repository, tag) DO UPDATE "
     "SET image_id = excluded.image_id, updated_at = excluded.updated_at WHERE tags.tag = excluded.tag COLLATE BINARY";
 
-Code meaning_of(int status) {
+Code sqlite_code(int status) {
   switch (status & 0xFF) {  // the rest says more of the same
     case SQLITE_BUSY:
     case SQLITE_LOCKED:
@@ -48,7 +48,7 @@ using Connection = std::unique_ptr<sqlite3, CloseConnection>;
 using Statement = std::unique_ptr<sqlite3_stmt, CloseStatement>;
 
 std::unexpected<Error> failed(sqlite3* connection) {
-  return fail(meaning_of(::sqlite3_extended_errcode(connection)), "sqlite: {}", ::sqlite3_errmsg(connection));
+  return fail(sqlite_code(::sqlite3_extended_errcode(connection)), "sqlite: {}", ::sqlite3_errmsg(connection));
 }
 
 class Sqlite final : public SqlClient {
@@ -95,7 +95,7 @@ Result<std::unique_ptr<SqlClient>> open_sqlite(const std::string& file) {
   const int status =
       ::sqlite3_open_v2(file.c_str(), &made, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_URI, nullptr);
   Connection connection(made);  // also where it could not be opened
-  if (status != SQLITE_OK) return fail(meaning_of(status), "sqlite: {}: {}", file, ::sqlite3_errstr(status));
+  if (status != SQLITE_OK) return fail(sqlite_code(status), "sqlite: {}: {}", file, ::sqlite3_errstr(status));
   ::sqlite3_busy_timeout(made, kLockedMs);
   auto client = std::make_unique<Sqlite>(std::move(connection));
   for (const std::string_view statement : kTable) KR_CHECK(client->run(std::string(statement), {}));

@@ -12,10 +12,10 @@ namespace kraken::backend {
 namespace {
 
 constexpr std::size_t kListBytesMax = 8 << 20;
-constexpr std::size_t kKeysMax = 200'000;
+constexpr std::size_t kTestFsKeysMax = 200'000;
 
 /// "/files/<key>", each part escaped and the slashes left.
-std::string target_of(std::string_view folder, std::string_view key) {
+std::string testfs_target(std::string_view folder, std::string_view key) {
   return fmt::format("/{}/{}", folder, http::segments_escape(key));
 }
 
@@ -29,7 +29,7 @@ http::ClientRequest request_of(http::Method method, std::string target) {
 }  // namespace
 
 net::Task<Object> TestFs::stat(std::string key) {
-  auto request = request_of(http::Method::kHead, target_of("files", key));
+  auto request = request_of(http::Method::kHead, testfs_target("files", key));
   KR_CO_TRY(const auto response, co_await service_.ask(std::move(request)));
   const auto size = parse_number<std::uint64_t>(response.headers.first("Size"));
   if (!size)
@@ -41,13 +41,13 @@ net::Task<Object> TestFs::stat(std::string key) {
 }
 
 net::Task<std::unique_ptr<Download>> TestFs::open(std::string key, std::uint64_t offset) {
-  auto request = request_of(http::Method::kGet, target_of("files", key));
+  auto request = request_of(http::Method::kGet, testfs_target("files", key));
   return service_.download(std::move(request), offset);
 }
 
 net::Task<std::vector<std::string>> TestFs::list(std::string prefix, std::size_t limit) {
   prefix.resize(trim_end(prefix, "/").size());
-  auto request = request_of(http::Method::kGet, target_of("list", prefix));
+  auto request = request_of(http::Method::kGet, testfs_target("list", prefix));
   std::vector<std::string> keys;
   // Uber Kraken's server returns 500 for a missing directory.
   auto response = co_await service_.ask(std::move(request), /*retries=*/false);
@@ -76,7 +76,7 @@ net::Task<std::vector<std::string>> TestFs::list(std::string prefix, std::size_t
 net::Task<std::vector<std::string>> TestFs::names(std::string prefix, std::string after, std::size_t limit) {
   if (!prefix.ends_with(':')) co_return co_await Backend::names(std::move(prefix), std::move(after), limit);
   prefix.back() = '/';
-  KR_CO_TRY(auto names, co_await list(prefix, kKeysMax));
+  KR_CO_TRY(auto names, co_await list(prefix, kTestFsKeysMax));
   for (std::string& name : names) name.erase(0, prefix.size());
   std::erase_if(names, [&](const std::string& name) { return name.contains('/') || name <= after; });
   std::ranges::sort(names);
@@ -85,20 +85,20 @@ net::Task<std::vector<std::string>> TestFs::names(std::string prefix, std::strin
 }
 
 net::Task<void> TestFs::write(std::string key, File file) {
-  auto request = request_of(http::Method::kPost, target_of("files", key));
+  auto request = request_of(http::Method::kPost, testfs_target("files", key));
   request.body = http::FileBody{.fd = file.fd, .offset = 0, .length = file.bytes};
   KR_CO_CHECK(co_await service_.change(std::move(request)));
   co_return co_await check_stored(*this, std::move(key), file.bytes, file.digest);
 }
 
 net::Task<void> TestFs::put(std::string key, std::string value) {
-  auto request = request_of(http::Method::kPost, target_of("files", key));
+  auto request = request_of(http::Method::kPost, testfs_target("files", key));
   request.body = std::move(value);
   return service_.change(std::move(request));
 }
 
 net::Task<void> TestFs::remove(std::string key) {
-  auto request = request_of(http::Method::kDelete, target_of("files", key));
+  auto request = request_of(http::Method::kDelete, testfs_target("files", key));
   auto removed = co_await service_.change(std::move(request));
   if (!removed && removed.error().code == Code::kNotFound) co_return Result<>();
   co_return removed;

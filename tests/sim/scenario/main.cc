@@ -25,7 +25,7 @@ constexpr const char* kUsage =
     "  --mutant N  with the N-th deliberate bug of consensus/raft/mutants.h\n"
     "  --mutants FEWEST  each of them in turn: so many at least must make some scenario fail\n";
 
-std::string read(const std::string& path) {
+std::string read_script(const std::string& path) {
   std::ifstream in(path);
   if (!in) throw std::runtime_error("cannot read it");
   std::stringstream text;
@@ -78,7 +78,7 @@ int run_all(const std::vector<std::string>& files, bool rewrite) {
   for (const std::string& path : files) {
     std::string problem;
     try {
-      Script script = parse(read(path));
+      Script script = parse(read_script(path));
       problem = play(script, path);
       for (const Block& block : script.blocks) commands += block.commands.size();
       if (const std::string missing = missing_words(script); !missing.empty()) problem += fmt::format("{}: the comment at the top lacks {}\n", path, missing);
@@ -96,7 +96,7 @@ int run_all(const std::vector<std::string>& files, bool rewrite) {
 
 bool some_fails(const std::vector<std::string>& files, std::string& which) {
   for (const std::string& path : files) {
-    Script script = parse(read(path));
+    Script script = parse(read_script(path));
     if (play(script, path).empty()) continue;
     which = std::filesystem::path(path).filename().string();
     return true;

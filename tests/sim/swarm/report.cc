@@ -12,14 +12,14 @@ namespace {
 
 constexpr double kIdleResponseSeconds = 5;  // after which an agent sends single bytes to keep its client waiting
 
-double seconds(Duration duration) { return std::chrono::duration<double>(duration).count(); }
+double in_seconds(Duration duration) { return std::chrono::duration<double>(duration).count(); }
 
 /// What all hosts together can have sent until `time`, with those that slowed down or vanished.
 double sendable(const Shape& shape, const Measured& measured, double time) {
   double bytes = shape.bytes_per_second * shape.origins * time;
   for (const Outcome& host : measured.hosts) {
-    const double joined = seconds(host.joined);
-    const double changed = host.changed_at > Duration::zero() ? seconds(host.changed_at) : time;
+    const double joined = in_seconds(host.joined);
+    const double changed = host.changed_at > Duration::zero() ? in_seconds(host.changed_at) : time;
     const double full = std::clamp(changed, joined, std::max(time, joined)) - joined;
     const double after = std::max(0.0, time - joined - full) * (host.vanished ? 0 : shape.slow_to);
     bytes += shape.bytes_per_second * (full + after);
@@ -101,13 +101,13 @@ Report report(const Shape& shape, const Measured& measured) {
       ++unfinished;
       continue;
     }
-    (host.late ? late : there).push_back(seconds(*host.completed));
-    if (shape.first_share > 0) started.push_back(seconds(host.started));
-    hashed = std::max(hashed, seconds(host.hashed));
-    waited = std::max(waited, seconds(host.waited));
-    waited_behind = std::max(waited_behind, seconds(host.waited_behind));
-    stood_still = std::max(stood_still, seconds(host.stood_still));
-    zones[host.zone].push_back(seconds(*host.completed));
+    (host.late ? late : there).push_back(in_seconds(*host.completed));
+    if (shape.first_share > 0) started.push_back(in_seconds(host.started));
+    hashed = std::max(hashed, in_seconds(host.hashed));
+    waited = std::max(waited, in_seconds(host.waited));
+    waited_behind = std::max(waited_behind, in_seconds(host.waited_behind));
+    stood_still = std::max(stood_still, in_seconds(host.stood_still));
+    zones[host.zone].push_back(in_seconds(*host.completed));
   }
   Table table(shape, measured);
   if (shape.zones == 1) {

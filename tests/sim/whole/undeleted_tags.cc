@@ -13,9 +13,9 @@ using namespace metadata;
 
 namespace {
 
-constexpr uint64_t kTags = 2;
+constexpr uint64_t kUndeletedTags = 2;
 
-Repository repository() { return *Repository::parse("undeleted"); }
+Repository undeleted_repository() { return *Repository::parse("undeleted"); }
 
 const Digest& config() {
   static const Digest digest = Digest::of("config of what is had back");
@@ -30,9 +30,9 @@ net::Task<std::string> read_image(Repository, Digest) {
 
 net::Task<void> push(Client& client, size_t node, TagName tag, Digest image) {
   for (const Digest& digest : {config(), image})
-    KR_CO_CHECK(co_await push_blob(client, node, digest, metainfo_of(digest, 100, 100), repository()));
+    KR_CO_CHECK(co_await push_blob(client, node, digest, metainfo_of(digest, 100, 100), undeleted_repository()));
   catalog::ManifestPush push;
-  push.repository = repository();
+  push.repository = undeleted_repository();
   push.manifest = image;
   push.media_type = media_type::kOciManifest;
   push.size = 100;
@@ -51,15 +51,15 @@ Result<> unless_refused(const Error& error) {
 }  // namespace
 
 net::Task<void> change_undeleted(Client& client, size_t node, uint64_t number) {
-  TagName tag = *TagName::parse(fmt::format("t{}", (number >> 8) % kTags));
+  TagName tag = *TagName::parse(fmt::format("t{}", (number >> 8) % kUndeletedTags));
   if (number % 4 == 0)
     co_return co_await push(client, node, std::move(tag), Digest::of(fmt::format("image {}", number)));
   catalog::Catalog catalog(client, {read_image});
   if (number % 4 == 1) {
-    const auto deleted = co_await catalog.delete_tag(repository(), std::move(tag));
+    const auto deleted = co_await catalog.delete_tag(undeleted_repository(), std::move(tag));
     co_return deleted ? Result<>() : unless_refused(deleted.error());
   }
-  const auto back = co_await catalog::undelete(catalog, repository(), std::move(tag));
+  const auto back = co_await catalog::undelete(catalog, undeleted_repository(), std::move(tag));
   co_return back ? Result<>() : unless_refused(back.error());
 }
 
@@ -72,12 +72,12 @@ void UndeletedTags::committed(ShardId shard, Index index, const group::Envelope&
   const auto command = state::decode_command(envelope.command);
   const auto outcome = state::decode_outcome(answer.result);
   if (!command || !outcome || !outcome->done()) return;
-  if (const auto* put = std::get_if<state::PutManifest>(&*command); put && put->repository == repository()) {
+  if (const auto* put = std::get_if<state::PutManifest>(&*command); put && put->repository == undeleted_repository()) {
     for (const TagName& tag : put->tags) named(tag, put->manifest);
-  } else if (const auto* retag = std::get_if<state::Retag>(&*command); retag && retag->repository == repository()) {
+  } else if (const auto* retag = std::get_if<state::Retag>(&*command); retag && retag->repository == undeleted_repository()) {
     for (const TagName& tag : retag->tags) named(tag, retag->manifest);
   } else if (const auto* deleted = std::get_if<state::DeleteTag>(&*command);
-             deleted && deleted->repository == repository()) {
+             deleted && deleted->repository == undeleted_repository()) {
     tags_.erase(deleted->tag.str());
   }
 }

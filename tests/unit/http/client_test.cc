@@ -21,7 +21,7 @@
 namespace kraken::http {
 namespace {
 
-net::Task<void> echo(Exchange& exchange) {
+net::Task<void> echo_body(Exchange& exchange) {
   KR_CO_TRY(auto body, co_await exchange.read_all(64 << 20));
   Headers headers{{"X-Length", exchange.request().content_length ? "known" : "chunked"}};
   co_return co_await exchange.reply(200, std::move(headers), std::move(body));
@@ -101,7 +101,7 @@ TEST_F(ClientTest, DialsAnOutsideServiceAgainAfterAServerErrorAndWithAge) {
 }
 
 TEST_F(ClientTest, SendsBodiesOfEveryKind) {
-  router.add(Method::kPut, "/echo", echo);
+  router.add(Method::kPut, "/echo", echo_body);
   serve();
   std::string content(3'000'000, '\0');
   for (std::size_t i = 0; i < content.size(); ++i) content[i] = static_cast<char>(i % 253);

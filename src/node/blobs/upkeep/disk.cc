@@ -7,7 +7,7 @@
 namespace kraken::blobs {
 namespace {
 
-constexpr Duration kAsk = std::chrono::seconds(1);
+constexpr Duration kDiskQueryTimeout = std::chrono::seconds(1);
 constexpr std::uint64_t kAheadBytes = 32 << 20;  // of a body of unknown length, so that it rarely has to ask
 
 }  // namespace
@@ -128,7 +128,7 @@ net::Task<std::string> Disk::room_elsewhere() {
   std::string others;
   for (const ring::Member& member : ring_.get()->members()) {
     if (member.label == options_.self) continue;
-    const auto room = co_await net::with_deadline(kAsk, peers_.look(member.label));
+    const auto room = co_await net::with_deadline(kDiskQueryTimeout, peers_.look(member.label));
     if (!room && room.error().code == Code::kCancelled) co_return std::unexpected(room.error());
     if (room && !room->is_full) co_return member.label;
     others += fmt::format(", {} {}", member.label, room ? "is full" : "is unreachable");

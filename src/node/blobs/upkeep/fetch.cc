@@ -12,7 +12,7 @@
 namespace kraken::blobs {
 namespace {
 
-constexpr int kAttempts = 6;
+constexpr int kFetchAttempts = 6;
 constexpr Duration kLateCopyWait = std::chrono::seconds(2);
 
 }  // namespace
@@ -62,7 +62,7 @@ net::Task<void> Replicas::check_local(Digest digest) {
 
 net::Task<void> Replicas::ensure_local_now(Digest digest) {
   KR_CO_CHECK(co_await await_push(digest));
-  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+  for (int attempt = 0; attempt < kFetchAttempts; ++attempt) {
     KR_CO_TRY(auto found, co_await metadata_.blobs.get(digest));
     if (!found.readable()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
     std::shared_ptr<blob::Upload> fetched;

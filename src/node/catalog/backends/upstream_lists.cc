@@ -20,8 +20,6 @@ constexpr Duration kKeptFor = std::chrono::days(30);
 constexpr std::size_t kPage = 1000;
 constexpr std::size_t kShortMax = 100;
 
-MonotonicTime now() { return system_clock().monotonic(); }
-
 /// Registries without the referrers API answer in many ways.
 bool means_no_list(Code code, std::string_view prefix) {
   return code == Code::kNotFound || code == Code::kUnsupported ||
@@ -62,16 +60,16 @@ void UpstreamLists::keep(const std::string& key, Kept kept) {
 net::Task<> UpstreamLists::refresh(const backend::Place& place, std::string prefix, std::string key) {
   auto list = co_await net::with_deadline(kListingMax, fetch(place, prefix), "the listing");
   if (list) {
-    keep(key, {*std::move(list), now()});
+    keep(key, {*std::move(list), monotonic_now()});
     co_return Result<>();
   }
   log::info("blobs.backend_not_listed", "backend={} list={} error=\"{}\"", place.name, prefix, list.error().detail);
   if (list.error().code == Code::kTooLarge) {
     // The callers may have lost their patience, so the next ones must hear it.
     const UpstreamList none{std::make_shared<std::vector<std::string>>()};
-    keep(key, {.list = none, .listed = now(), .excess = list.error().within(place.title())});
+    keep(key, {.list = none, .listed = monotonic_now(), .excess = list.error().within(place.title())});
   } else if (auto kept = find(key)) {
-    kept->failed = now();
+    kept->failed = monotonic_now();
     keep(key, *std::move(kept));
   }
   co_return std::unexpected(std::move(list).error());
@@ -80,7 +78,7 @@ net::Task<> UpstreamLists::refresh(const backend::Place& place, std::string pref
 net::Task<UpstreamList> UpstreamLists::get(const backend::Place& place, std::string prefix) {
   const std::string key = place.name + " " + prefix;
   auto kept = find(key);
-  const MonotonicTime began = now();
+  const MonotonicTime began = monotonic_now();
   if (kept && began < kept->listed + period_of(*kept)) co_return kept->result();
 
   Result<> refreshed;
@@ -97,7 +95,7 @@ net::Task<UpstreamList> UpstreamLists::get(const backend::Place& place, std::str
   if (!kept)
     co_return fail(Code::kUnavailable, "{} has not given a complete list: {}", place.title(),
                    refreshed ? "try again" : refreshed.error().detail);
-  if (kept->listed < began) kept->list.stale_age = now() - kept->listed;
+  if (kept->listed < began) kept->list.stale_age = monotonic_now() - kept->listed;
   co_return kept->result();
 }
 

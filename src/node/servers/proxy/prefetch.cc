@@ -10,7 +10,7 @@ namespace kraken::proxy {
 
 namespace {
 
-constexpr std::size_t kBodyBytesMax = 64 * 1024;
+constexpr std::size_t kPrefetchBodyBytesMax = 64 * 1024;
 
 struct PrefetchRequest {
   Lenient<std::string> tag{}, trace_id{};
@@ -66,7 +66,7 @@ net::Task<> Prefetch::image(Repository repository, registry::Reference reference
 }
 
 net::Task<> Prefetch::handle(http::Exchange& exchange) {
-  KR_CO_TRY(const auto body, co_await exchange.read_all(kBodyBytesMax));
+  KR_CO_TRY(const auto body, co_await exchange.read_all(kPrefetchBodyBytesMax));
   const auto request = parse_message<PrefetchRequest>(body);
   if (!request)
     co_return co_await failure(exchange, 400, "invalid request body: not a JSON object", "");

@@ -7,7 +7,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-Incarnation folder(std::uint8_t number) {
+Incarnation incarnation_of(std::uint8_t number) {
   Incarnation made;
   made.bytes.fill(number);
   return made;
@@ -22,12 +22,12 @@ std::vector<WishNode> wish(const std::string& labels, double weight_of_first = 1
 /// The folder of label 'a' is 1, of 'b' 2, and so on.
 SystemState cluster(const std::string& labels) {
   std::vector<AdoptRing::Node> nodes;
-  for (const WishNode& one : wish(labels)) nodes.push_back({.node = one, .incarnation = folder(static_cast<std::uint8_t>(one.label[0] - 'a' + 1))});
-  return found_cluster(folder(90), folder(1), 4, 3, nodes);
+  for (const WishNode& one : wish(labels)) nodes.push_back({.node = one, .incarnation = incarnation_of(static_cast<std::uint8_t>(one.label[0] - 'a' + 1))});
+  return found_cluster(incarnation_of(90), incarnation_of(1), 4, 3, nodes);
 }
 
 NodeReport report(char label, std::vector<WishNode> wished, Duration since = 60s) {
-  return {.label = std::string(1, label), .incarnation = folder(static_cast<std::uint8_t>(label - 'a' + 1)), .wish = std::move(wished), .since = since};
+  return {.label = std::string(1, label), .incarnation = incarnation_of(static_cast<std::uint8_t>(label - 'a' + 1)), .wish = std::move(wished), .since = since};
 }
 
 /// Labels in order, beginning one further with each shard.
@@ -53,7 +53,7 @@ struct Case {
 TEST(Adoption, FollowsItsRules) {
   const auto old = wish("abc"), four = wish("abcd");
   NodeReport stranger = report('c', four);
-  stranger.incarnation = folder(77);
+  stranger.incarnation = incarnation_of(77);
   const std::vector<Case> cases{
       {.name = "everybody has the ring", .ring = "abc", .reports = {report('a', old), report('b', old), report('c', old)}},
       {.name = "half way through the roll", .ring = "abc", .reports = {report('a', four), report('b', old), report('c', old), report('d', four)},
@@ -111,20 +111,20 @@ TEST(Adoption, FollowsItsRules) {
 
 TEST(Replacement, WaitsUntilNobodyOfTheRingHearsTheOldFolder) {
   const SystemState state = cluster("abc");
-  const auto decide = [&](std::vector<Hearing> others, std::optional<Incarnation> knocks = folder(77), bool heard = false, std::string label = "c") {
+  const auto decide = [&](std::vector<Hearing> others, std::optional<Incarnation> knocks = incarnation_of(77), bool heard = false, std::string label = "c") {
     return decide_replacement({.state = state, .label = std::move(label), .heard = heard, .others = std::move(others), .knocks = knocks});
   };
-  const Replace replace = decide({{"b", folder(2), {"a"}}}).value();
-  EXPECT_EQ(replace.old_incarnation, folder(3));
-  EXPECT_EQ(replace.new_incarnation, folder(77));
-  EXPECT_EQ(decide({{"b", folder(2), {"a", "c"}}}).error().code, Code::kConflict);
-  EXPECT_EQ(decide({}, folder(77), true).error().code, Code::kConflict);
+  const Replace replace = decide({{"b", incarnation_of(2), {"a"}}}).value();
+  EXPECT_EQ(replace.old_incarnation, incarnation_of(3));
+  EXPECT_EQ(replace.new_incarnation, incarnation_of(77));
+  EXPECT_EQ(decide({{"b", incarnation_of(2), {"a", "c"}}}).error().code, Code::kConflict);
+  EXPECT_EQ(decide({}, incarnation_of(77), true).error().code, Code::kConflict);
   EXPECT_EQ(decide({}, std::nullopt).error().code, Code::kNotFound);
-  EXPECT_EQ(decide({}, folder(3)).error().code, Code::kNotFound);
-  EXPECT_EQ(decide({}, folder(77), false, "z").error().code, Code::kNotFound);
+  EXPECT_EQ(decide({}, incarnation_of(3)).error().code, Code::kNotFound);
+  EXPECT_EQ(decide({}, incarnation_of(77), false, "z").error().code, Code::kNotFound);
   // One that waits to be taken in, or whose own folder was replaced, hears whoever says that it is c: the new one.
-  EXPECT_TRUE(decide({{"d", folder(4), {"a", "b", "c"}}}));
-  EXPECT_TRUE(decide({{"b", folder(78), {"a", "c"}}}));
+  EXPECT_TRUE(decide({{"d", incarnation_of(4), {"a", "b", "c"}}}));
+  EXPECT_TRUE(decide({{"b", incarnation_of(78), {"a", "c"}}}));
 }
 
 // A node that nobody lists may wish what it likes.

@@ -12,8 +12,6 @@
 namespace kraken::group::test {
 namespace {
 
-constexpr ShardId kShard{1}, kOther{2};
-
 class Applying : public ::testing::Test {
  protected:
   Applying() {

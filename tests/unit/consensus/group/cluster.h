@@ -27,6 +27,8 @@ namespace kraken::group::test {
 
 using namespace std::chrono_literals;
 
+constexpr ShardId kShard{1}, kOther{2};
+
 /// Commands: "put <key> <value>", "add <key>" (counts), "big <key> <bytes>", "now". Queries: "get <key>", "now", "count".
 class Toy final : public StateMachine {
  public:

@@ -9,8 +9,6 @@
 namespace kraken::group::test {
 namespace {
 
-constexpr ShardId kShard{1};
-
 TEST(Cluster, OneNodeAloneServes) {
   Cluster cluster({.nodes = 1});
   cluster.start_all();

@@ -14,8 +14,6 @@
 namespace kraken::group::test {
 namespace {
 
-constexpr ShardId kShard{1};
-
 ClusterOptions quick_digests() {
   ClusterOptions options;
   options.timings.digests = 100ms;

@@ -15,7 +15,7 @@ using raft::Term;
 
 raft::Hdr hdr(std::uint32_t group = 3) { return {.group = GroupId{group}, .from = ReplicaId{1}, .to = ReplicaId{2}, .term = Term{7}}; }
 
-raft::Entry entry(std::uint64_t index, std::uint64_t term, std::string data) {
+raft::Entry entry_in_frame(std::uint64_t index, std::uint64_t term, std::string data) {
   return {.term = Term{term}, .index = Index{index}, .kind = raft::Kind::kData, .data = std::make_shared<const std::string>(std::move(data))};
 }
 
@@ -27,7 +27,7 @@ std::vector<raft::Message> one_of_each() {
       raft::VoteReq{.h = hdr(), .last_index = Index{5}, .last_term = Term{6}, .pre = true, .transfer = false},
       raft::VoteResp{.h = hdr(), .pre = false, .granted = true},
       raft::AppendReq{.h = hdr(), .prev_index = Index{10}, .prev_term = Term{5}, .commit = Index{8},
-                      .entries = {entry(11, 5, "a"), entry(12, 7, std::string(1000, 'b'))}, .read_seq = 99},
+                      .entries = {entry_in_frame(11, 5, "a"), entry_in_frame(12, 7, std::string(1000, 'b'))}, .read_seq = 99},
       raft::AppendReq{.h = hdr(), .prev_index = Index{10}, .prev_term = Term{5}, .commit = Index{8}, .entries = {}, .read_seq = 1},
       raft::AppendResp{.h = hdr(), .ok = false, .match = Index{10}, .hint_index = Index{4}, .hint_term = Term{2}, .read_seq = 5},
       raft::BeatReq{.h = hdr(), .commit = Index{8}, .read_seq = 3},
@@ -132,15 +132,15 @@ TEST(Frame, EntriesWhoseTermsGoBackOrPassTheLeadersAreRefused) {
     encode_message(raft::AppendReq{.h = hdr(), .prev_index = Index{1}, .prev_term = Term{3}, .commit = Index{1}, .entries = std::move(entries), .read_seq = 0}, payload);
     return decode_messages(payload).has_value();
   };
-  EXPECT_TRUE(with({entry(2, 3, "a"), entry(3, 7, "b")}));
-  EXPECT_FALSE(with({entry(2, 2, "a")}));
-  EXPECT_FALSE(with({entry(2, 5, "a"), entry(3, 4, "b")}));
-  EXPECT_FALSE(with({entry(2, 8, "a")}));
+  EXPECT_TRUE(with({entry_in_frame(2, 3, "a"), entry_in_frame(3, 7, "b")}));
+  EXPECT_FALSE(with({entry_in_frame(2, 2, "a")}));
+  EXPECT_FALSE(with({entry_in_frame(2, 5, "a"), entry_in_frame(3, 4, "b")}));
+  EXPECT_FALSE(with({entry_in_frame(2, 8, "a")}));
 }
 
 TEST(Frame, IndexesThatWrapAreRefused) {
   std::string payload;
-  encode_message(raft::AppendReq{.h = hdr(), .prev_index = Index{~std::uint64_t{0} - 1}, .prev_term = Term{3}, .commit = Index{1}, .entries = {entry(1, 3, "a"), entry(2, 3, "b")}, .read_seq = 0}, payload);
+  encode_message(raft::AppendReq{.h = hdr(), .prev_index = Index{~std::uint64_t{0} - 1}, .prev_term = Term{3}, .commit = Index{1}, .entries = {entry_in_frame(1, 3, "a"), entry_in_frame(2, 3, "b")}, .read_seq = 0}, payload);
   EXPECT_EQ(decode_messages(payload).error().code, Code::kProtocol);
 }
 

@@ -13,8 +13,6 @@
 namespace kraken::group::test {
 namespace {
 
-constexpr ShardId kShard{1};
-
 kv::Batch row(const std::string& name) {
   kv::Batch batch;
   batch.put(kv::Family::kRaft, kv::shard_prefix(kShard) + name, name);

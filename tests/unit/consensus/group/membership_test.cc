@@ -12,8 +12,6 @@
 namespace kraken::group::test {
 namespace {
 
-constexpr ShardId kShard{1};
-
 bool refused(Node& node, std::string_view why) {
   for (const PeerStatus& peer : node.peers())
     if (peer.refused.find(why) != std::string::npos) return true;

@@ -11,8 +11,6 @@
 namespace kraken::group::test {
 namespace {
 
-constexpr ShardId kShard{1};
-
 net::Task<void> read_one(Cluster* cluster, std::size_t node, std::atomic<int>* left) {
   auto got = co_await cluster->node(node).query(kShard, "get k", Read::kLinearizable, 30s);
   if (!got || *got != "v") ADD_FAILURE() << (got ? *got : got.error().to_string());

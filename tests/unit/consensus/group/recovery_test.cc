@@ -7,8 +7,6 @@
 namespace kraken::group::test {
 namespace {
 
-constexpr ShardId kShard{1};
-
 class Recovery : public ::testing::Test {
  protected:
   Recovery() : cluster_({.shards = 2, .kind = Kind::kRocks}) {}

@@ -9,9 +9,9 @@
 namespace kraken::group {
 namespace {
 
-constexpr ShardId kShard{255};  // the next one's prefix has another first byte
+constexpr ShardId kLastShard{255};  // the next one's prefix has another first byte
 
-std::string key(std::string_view rest) { return kv::shard_prefix(kShard) + std::string(rest); }
+std::string key(std::string_view rest) { return kv::shard_prefix(kLastShard) + std::string(rest); }
 
 class RowRanges : public ::testing::Test {
  protected:
@@ -22,28 +22,28 @@ class RowRanges : public ::testing::Test {
   }
   kv::MemoryStore store_;
   const RowRange all_{
-      .shard = kShard, .family = kv::Family::kTag, .from = kv::shard_prefix(kShard), .to = end_of(kShard)};
+      .shard = kLastShard, .family = kv::Family::kTag, .from = kv::shard_prefix(kLastShard), .to = end_of(kLastShard)};
 };
 
 TEST_F(RowRanges, AreAskedForWithinOneShard) {
-  EXPECT_EQ(decode_row_range(kShard, encode(all_)).value(), all_);
+  EXPECT_EQ(decode_row_range(kLastShard, encode(all_)).value(), all_);
   EXPECT_FALSE(decode_row_range(ShardId{254}, encode(all_)));
-  EXPECT_FALSE(decode_row_range(kShard, encode(all_) + "x"));
+  EXPECT_FALSE(decode_row_range(kLastShard, encode(all_) + "x"));
   RowRange odd = all_;
   odd.to = odd.from;
-  EXPECT_FALSE(decode_row_range(kShard, encode(odd)));
+  EXPECT_FALSE(decode_row_range(kLastShard, encode(odd)));
   odd = all_;
   odd.family = kv::Family::kRaft;
-  EXPECT_FALSE(decode_row_range(kShard, encode(odd))) << "each node's own";
+  EXPECT_FALSE(decode_row_range(kLastShard, encode(odd))) << "each node's own";
 }
 
 TEST_F(RowRanges, ComeInPiecesWithIndexAndDigest) {
   EXPECT_EQ(read_range(store_, all_).error().code, Code::kNotFound);
   const AppliedState applied{
       .index = raft::Index{7}, .term = raft::Term{2}, .now = {}, .digest = {.high = 3, .low = 4}};
-  put(kv::Family::kSession, applied_key(kShard), encode_applied(applied));
+  put(kv::Family::kSession, applied_key(kLastShard), encode_applied(applied));
   for (const char* name : {"a", "b", "c"}) put(kv::Family::kTag, key(name), std::string(kRangeBytes / 2, 'x'));
-  put(kv::Family::kTag, end_of(kShard), "another shard's");
+  put(kv::Family::kTag, end_of(kLastShard), "another shard's");
 
   const RangeRows first = decode_range_rows(all_, encode(read_range(store_, all_).value())).value();
   EXPECT_EQ(first.index, applied.index);

@@ -11,14 +11,14 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr ShardId kShard{2};
+constexpr ShardId kSessionShard{2};
 
 /// Applies envelopes one after the other, as the applier does, and can start again from the rows.
 class SessionsTest : public ::testing::Test {
  protected:
   Answer apply(Envelope::Kind kind, const Stamp& stamp, Duration later = 1s) {
     now_ += later;
-    const ApplyContext context{.shard = kShard, .index = ++index_, .term = 1, .now = now_};
+    const ApplyContext context{.shard = kSessionShard, .index = ++index_, .term = 1, .now = now_};
     kv::Overlay rows(store_);
     auto check = sessions_.check(context, {.kind = kind, .stamp = stamp, .command = {}}, rows);
     if (check.fresh) {
@@ -46,7 +46,7 @@ class SessionsTest : public ::testing::Test {
   }
   void restart() {
     sessions_ = Sessions();
-    ASSERT_TRUE(sessions_.load(kShard, store_));
+    ASSERT_TRUE(sessions_.load(kSessionShard, store_));
   }
 
   kv::MemoryStore store_;
@@ -166,10 +166,10 @@ TEST_F(SessionsTest, AnUnusedSessionEndsWithALaterOpening) {
   const auto session = open(a_, 1);
   propose(session, 1, 1);
   open(b_, 1, kSessionLife + 1h);
-  EXPECT_EQ(sessions_.size(kShard), 1U);
+  EXPECT_EQ(sessions_.size(kSessionShard), 1U);
   EXPECT_EQ(propose(session, 2, 1).verdict, Verdict::kNoSession);
   restart();
-  EXPECT_EQ(sessions_.size(kShard), 1U);
+  EXPECT_EQ(sessions_.size(kSessionShard), 1U);
 }
 
 TEST_F(SessionsTest, AUsedSessionStays) {
@@ -182,7 +182,7 @@ TEST_F(SessionsTest, AUsedSessionStays) {
 
 TEST_F(SessionsTest, TheirNumberIsBounded) {
   for (std::size_t i = 0; i < kSessionsMax + 50; ++i) open(Incarnation::random(), 1);
-  EXPECT_EQ(sessions_.size(kShard), kSessionsMax);
+  EXPECT_EQ(sessions_.size(kSessionShard), kSessionsMax);
 }
 
 }  // namespace

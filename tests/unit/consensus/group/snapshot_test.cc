@@ -6,8 +6,6 @@
 namespace kraken::group::test {
 namespace {
 
-constexpr ShardId kShard{1};
-
 class Snapshot : public ::testing::TestWithParam<Kind> {};
 INSTANTIATE_TEST_SUITE_P(Both, Snapshot, ::testing::Values(Kind::kMemory, Kind::kRocks),
                          [](const auto& kind) { return kind.param == Kind::kMemory ? "Memory" : "RocksDB"; });

@@ -25,7 +25,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr ShardId kShard{3};
+constexpr ShardId kSentShard{3};
 constexpr ShardId kOther{4};
 constexpr std::size_t kTableBytes = 128 << 10;
 
@@ -53,7 +53,7 @@ void put(kv::Store& store, kv::Family family, std::string key, std::string value
 }
 
 /// About 2 MB over three families, applied up to meta().
-void fill(kv::Store& store, ShardId shard = kShard) {
+void fill(kv::Store& store, ShardId shard = kSentShard) {
   Rng rng(1);
   for (int i = 0; i < 2000; ++i) {
     std::string value;
@@ -67,8 +67,8 @@ void fill(kv::Store& store, ShardId shard = kShard) {
 
 /// What the snapshot must replace, and what it must not touch. A replica knows the offer's term durably before it installs (Engine::install).
 void fill_target(kv::Store& store) {
-  put(store, kv::Family::kRaft, hard_state_key(kShard), encode_hard_state(kShard, {.term = meta().term, .vote = {}}));
-  put(store, kv::Family::kTag, Toy::key(kShard, "old"), "must go");
+  put(store, kv::Family::kRaft, hard_state_key(kSentShard), encode_hard_state(kSentShard, {.term = meta().term, .vote = {}}));
+  put(store, kv::Family::kTag, Toy::key(kSentShard, "old"), "must go");
   put(store, kv::Family::kTag, Toy::key(kOther, "mine"), "must stay");
 }
 
@@ -78,7 +78,7 @@ class SnapshotFiles : public ::testing::Test {
  protected:
   void SetUp() override {
     fill(source_);
-    manifest_ = build_snapshot(source_, kShard, meta(), folder_.path() / "out", kTableBytes).value();
+    manifest_ = build_snapshot(source_, kSentShard, meta(), folder_.path() / "out", kTableBytes).value();
   }
   std::string table(std::size_t file) const { return file::read_all(table_path(folder_.path() / "out", file), 1 << 30).value(); }
   fs::path in() const { return folder_.path() / "in" / "one"; }
@@ -112,11 +112,11 @@ TEST_F(SnapshotFiles, HoldTheShardAndNothingElse) {
     ASSERT_TRUE(feed(intake));
     auto import = intake.import(*target);
     ASSERT_TRUE(import) << import.error().detail;
-    EXPECT_EQ(rows_of(*target, kShard).size(), 1U) << "nothing changes before the commit";
-    ASSERT_TRUE((*import)->commit(install_rows(kShard, meta())));
-    EXPECT_EQ(rows_of(*target, kShard), rows_of(source_, kShard));
+    EXPECT_EQ(rows_of(*target, kSentShard).size(), 1U) << "nothing changes before the commit";
+    ASSERT_TRUE((*import)->commit(install_rows(kSentShard, meta())));
+    EXPECT_EQ(rows_of(*target, kSentShard), rows_of(source_, kSentShard));
     EXPECT_EQ(rows_of(*target, kOther).size(), 1U);
-    const auto log = load_log(*target, kShard);
+    const auto log = load_log(*target, kSentShard);
     ASSERT_TRUE(log) << log.error().detail;
     EXPECT_EQ(log->boot.snap_index, meta().index);
   }
@@ -345,8 +345,8 @@ class SnapshotStream : public ::testing::Test {
  protected:
   SnapshotStream() : sender_(source_, {.folder = folder_.path() / "sender", .file_bytes = kTableBytes}) {
     fill(source_);
-    sender_.offer(kShard, meta(), source_.snapshot());
-    bytes_ = build_snapshot(source_, kShard, meta(), folder_.path() / "measured", kTableBytes).value().bytes();
+    sender_.offer(kSentShard, meta(), source_.snapshot());
+    bytes_ = build_snapshot(source_, kSentShard, meta(), folder_.path() / "measured", kTableBytes).value().bytes();
   }
   SnapshotOptions receiver() const { return {.folder = folder_.path() / "receiver", .retry = 10ms}; }
   static Result<std::unique_ptr<kv::ShardImport>> fetch(Snapshots& receiver, const Door& door, std::uint64_t snap_id = meta().snap_id) {
@@ -354,7 +354,7 @@ class SnapshotStream : public ::testing::Test {
     receiver.fetch(wanted(door, snap_id), [&](Result<std::unique_ptr<kv::ShardImport>> received) { done.set_value(std::move(received)); });
     return done.get_future().get();
   }
-  static Snapshots::Fetch wanted(const Door& door, std::uint64_t snap_id, ShardId shard = kShard) {
+  static Snapshots::Fetch wanted(const Door& door, std::uint64_t snap_id, ShardId shard = kSentShard) {
     raft::SnapMeta of = meta();
     of.snap_id = snap_id;
     Hello hello;
@@ -376,8 +376,8 @@ TEST_F(SnapshotStream, ABrokenConnectionIsGoneOnWithWhereItBroke) {
   Snapshots receiver(target, this->receiver());
   auto import = fetch(receiver, door);
   ASSERT_TRUE(import) << import.error().detail;
-  ASSERT_TRUE((*import)->commit(install_rows(kShard, meta())));
-  EXPECT_EQ(rows_of(target, kShard), rows_of(source_, kShard));
+  ASSERT_TRUE((*import)->commit(install_rows(kSentShard, meta())));
+  EXPECT_EQ(rows_of(target, kSentShard), rows_of(source_, kSentShard));
   ASSERT_EQ(door.connections(), 4U);
   std::uint64_t all = 0;
   for (std::size_t i = 0; i < 4; ++i) all += door.sent(i);
@@ -394,8 +394,8 @@ TEST_F(SnapshotStream, ItTravelsOverTls) {
   Snapshots receiver(target, options);
   auto import = fetch(receiver, door);
   ASSERT_TRUE(import) << import.error().detail;
-  ASSERT_TRUE((*import)->commit(install_rows(kShard, meta())));
-  EXPECT_EQ(rows_of(target, kShard), rows_of(source_, kShard));
+  ASSERT_TRUE((*import)->commit(install_rows(kSentShard, meta())));
+  EXPECT_EQ(rows_of(target, kSentShard), rows_of(source_, kSentShard));
 }
 
 TEST_F(SnapshotStream, AReceiverThatStartsAgainGoesOnWhereItWas) {
@@ -430,20 +430,20 @@ TEST_F(SnapshotStream, ACrashBeforeTheIngestChangesNothingAndAfterItAllIsThere) 
   }
   {
     auto target = kv::open_rocksdb(db, {}).value();
-    EXPECT_EQ(rows_of(*target, kShard).size(), 1U);
-    EXPECT_EQ(load_applied(*target, kShard).value().index, raft::Index{0});
+    EXPECT_EQ(rows_of(*target, kSentShard).size(), 1U);
+    EXPECT_EQ(load_applied(*target, kSentShard).value().index, raft::Index{0});
     Snapshots receiver(*target, this->receiver());
     EXPECT_TRUE(fs::exists(kept()));
     auto import = fetch(receiver, door);
     ASSERT_TRUE(import);
     EXPECT_LT(door.sent(1), 20'000U) << "what was there came again";
-    ASSERT_TRUE((*import)->commit(install_rows(kShard, meta())));
+    ASSERT_TRUE((*import)->commit(install_rows(kSentShard, meta())));
     // And here, before anybody heard of it.
   }
   auto target = kv::open_rocksdb(db, {}).value();
-  EXPECT_EQ(rows_of(*target, kShard), rows_of(source_, kShard));
+  EXPECT_EQ(rows_of(*target, kSentShard), rows_of(source_, kSentShard));
   EXPECT_EQ(rows_of(*target, kOther).size(), 1U);
-  const auto log = load_log(*target, kShard);
+  const auto log = load_log(*target, kSentShard);
   ASSERT_TRUE(log) << log.error().detail;
   EXPECT_EQ(log->boot.applied, meta().index);
   Snapshots receiver(*target, this->receiver());
@@ -481,12 +481,12 @@ TEST_F(SnapshotStream, IsNotMadeOfRowsThatCannotAllBeRead) {
   Door door(sender_, {});
   kv::MemoryStore target;
   Snapshots receiver(target, this->receiver());
-  sender_.offer(kShard, meta(), std::make_unique<DamagedView>(source_.snapshot()));
+  sender_.offer(kSentShard, meta(), std::make_unique<DamagedView>(source_.snapshot()));
   const auto refused = fetch(receiver, door);
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, Code::kNotFound) << "it is to ask for another one";
   EXPECT_EQ(sender_.offered(), 0U);
-  EXPECT_TRUE(rows_of(target, kShard).empty());
+  EXPECT_TRUE(rows_of(target, kSentShard).empty());
 }
 
 TEST_F(SnapshotStream, TheRateIsKeptOverAllThatIsSentAndTwoComeAtOnce) {
@@ -495,7 +495,7 @@ TEST_F(SnapshotStream, TheRateIsKeptOverAllThatIsSentAndTwoComeAtOnce) {
   for (std::uint64_t id = 1; id <= 3; ++id) {
     raft::SnapMeta of = meta();
     of.snap_id = id;
-    sender.offer(kShard, of, source_.snapshot());
+    sender.offer(kSentShard, of, source_.snapshot());
   }
   Door door(sender, {});
   kv::MemoryStore target;

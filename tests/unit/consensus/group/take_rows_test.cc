@@ -9,8 +9,6 @@
 namespace kraken::group::test {
 namespace {
 
-constexpr ShardId kShard{1};
-
 /// A disk that lost one row, until the shard's rows are written anew.
 class HoleStore final : public kv::Store {
  public:

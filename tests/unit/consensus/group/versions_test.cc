@@ -12,8 +12,6 @@
 namespace kraken::group::test {
 namespace {
 
-constexpr ShardId kShard{1}, kOther{2};
-
 net::Task<Welcome> knock(std::string host, Hello hello) {
   KR_CO_TRY(net::Socket dialled, co_await net::dial(host, 14001, 5s));
   net::Stream stream(std::move(dialled));

@@ -11,7 +11,7 @@ ConfState with_learner(ConfState c, uint64_t id) {
   return c;
 }
 
-Entry config(uint64_t term, uint64_t index, const ConfState& conf) { return {Term{term}, Index{index}, Kind::kConfig, encode_conf(conf)}; }
+Entry config_entry(uint64_t term, uint64_t index, const ConfState& conf) { return {Term{term}, Index{index}, Kind::kConfig, encode_conf(conf)}; }
 
 // raft-dev 2015 "bug in single-server membership changes"; atomix/copycat#23; databendlabs/openraft#2051: two leaders that each build on
 // the same old configuration can end with majorities that do not meet.
@@ -45,7 +45,7 @@ TEST(KnownBug02, AConfigurationDecidesFromItsAppendAtAFollowerAndGoesWithItsEntr
   Replica r({});
   ConfState joint = voters({1, 4, 5});
   joint.outgoing = voters({1, 2, 3}).voters;
-  r.receive(AppendReq{r.from(2, 1), 0_i, 0_t, 0_i, {config(1, 1, joint)}, 0});
+  r.receive(AppendReq{r.from(2, 1), 0_i, 0_t, 0_i, {config_entry(1, 1, joint)}, 0});
   r.persist();
   r.timeout();
   r.receive(VoteResp{r.from(2, 2), true, true});

@@ -179,7 +179,7 @@ TEST_F(GcsLoginTest, WithTlsTheLoginIsTheSame) {
 }
 
 /// Whom the settings name. Nobody is asked.
-Result<std::optional<GcsLogin::Who>> who(const std::string& credentials,
+Result<std::optional<GcsLogin::Who>> gcs_identity(const std::string& credentials,
                                          const std::map<std::string, std::string>& variables = {},
                                          const std::string& json = "") {
   return GcsLogin::who({.credentials = credentials, .access_blob = {json}}, [&](const std::string& name) {
@@ -191,12 +191,12 @@ Result<std::optional<GcsLogin::Who>> who(const std::string& credentials,
 TEST(GcsWho, AMetadataServiceIsAskedOnlyWhereTheSettingsSayInstance) {
   const std::map<std::string, std::string> variables{{"GCE_METADATA_HOST", "127.0.0.1:1"}};
   for (const char* credentials : {"", "key"}) {
-    EXPECT_EQ(who(credentials, variables).value(), std::nullopt);
-    EXPECT_TRUE(std::holds_alternative<GcsAccount>(*who(credentials, variables, account("https://tokens/")).value()));
+    EXPECT_EQ(gcs_identity(credentials, variables).value(), std::nullopt);
+    EXPECT_TRUE(std::holds_alternative<GcsAccount>(*gcs_identity(credentials, variables, account("https://tokens/")).value()));
   }
-  EXPECT_EQ(std::get<GcsInstance>(*who("instance", variables).value()).server.port, 1);
-  EXPECT_EQ(std::get<GcsInstance>(*who("instance").value()).server.host, "metadata.google.internal");
-  EXPECT_THAT(who("web_identity", variables).error().detail, HasSubstr("requires an external account JSON file"));
+  EXPECT_EQ(std::get<GcsInstance>(*gcs_identity("instance", variables).value()).server.port, 1);
+  EXPECT_EQ(std::get<GcsInstance>(*gcs_identity("instance").value()).server.host, "metadata.google.internal");
+  EXPECT_THAT(gcs_identity("web_identity", variables).error().detail, HasSubstr("requires an external account JSON file"));
 }
 
 std::string external_account(const std::string& server, const std::string& token_file, bool impersonates) {
@@ -257,20 +257,20 @@ class GcsOthers : public ::testing::Test {
 };
 
 TEST_F(GcsOthers, TheHostsOwnAccount) {
-  EXPECT_EQ(token(*who("instance", {{"GCE_METADATA_HOST", address()}}).value()), "of-host");
+  EXPECT_EQ(token(*gcs_identity("instance", {{"GCE_METADATA_HOST", address()}}).value()), "of-host");
 }
 
 TEST_F(GcsOthers, ATokenFromElsewhereIsExchanged) {
   const std::string file = folder_.path() / "token";
   const std::string server = "http://" + address();
   ASSERT_TRUE(file::replace(file, R"({"id": "from-elsewhere"})"));
-  EXPECT_EQ(token(*who("web_identity", {}, external_account(server, file, false)).value()), "exchanged");
-  EXPECT_EQ(token(*who("web_identity", {}, external_account(server, file, true)).value()), "of-account");
+  EXPECT_EQ(token(*gcs_identity("web_identity", {}, external_account(server, file, false)).value()), "exchanged");
+  EXPECT_EQ(token(*gcs_identity("web_identity", {}, external_account(server, file, true)).value()), "of-account");
   const std::string account = folder_.path() / "account.json";
   ASSERT_TRUE(file::replace(account, external_account(server, file, false)));
-  EXPECT_EQ(token(*who("web_identity", {{"GOOGLE_APPLICATION_CREDENTIALS", account}}).value()), "exchanged");
+  EXPECT_EQ(token(*gcs_identity("web_identity", {{"GOOGLE_APPLICATION_CREDENTIALS", account}}).value()), "exchanged");
   ASSERT_TRUE(file::replace(file, R"({"id": "a stale one"})"));
-  EXPECT_THAT(token(*who("web_identity", {}, external_account(server, file, false)).value()),
+  EXPECT_THAT(token(*gcs_identity("web_identity", {}, external_account(server, file, false)).value()),
               ::testing::AllOf(HasSubstr("HTTP 403"), Not(HasSubstr("stale"))));
 }
 
@@ -352,11 +352,11 @@ TEST_F(GcsOthers, TheEnvironmentNamesAKeyOrAnExternalAccountWithAUrlSource) {
   const std::string file = folder_.path() / "account.json";
   const std::string server = "http://" + address();
   ASSERT_TRUE(file::replace(file, account(server + "/token")));
-  EXPECT_TRUE(std::holds_alternative<GcsAccount>(who("", {{"GOOGLE_APPLICATION_CREDENTIALS", file}}).value().value()));
+  EXPECT_TRUE(std::holds_alternative<GcsAccount>(gcs_identity("", {{"GOOGLE_APPLICATION_CREDENTIALS", file}}).value().value()));
   auto json = nlohmann::json::parse(external_account(server, "", false));
   json["credential_source"] = {{"url", server + "/source"}, {"headers", {{"Metadata", "True"}}}};
   ASSERT_TRUE(file::replace(file, json.dump()));
-  EXPECT_EQ(token(who("", {{"GOOGLE_APPLICATION_CREDENTIALS", file}}).value().value()), "exchanged");
+  EXPECT_EQ(token(gcs_identity("", {{"GOOGLE_APPLICATION_CREDENTIALS", file}}).value().value()), "exchanged");
 }
 
 }  // namespace

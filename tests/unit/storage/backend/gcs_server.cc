@@ -20,7 +20,7 @@ namespace {
 // No test leaves anything in stock Kraken's form below this folder, which would change what form the others write.
 constexpr const char* kRoot = "tests";
 
-std::string named(const char* name) {
+std::string variable_named(const char* name) {
   const char* const value = std::getenv(name);
   return value == nullptr ? "" : value;
 }
@@ -71,16 +71,16 @@ class GcsServer {
 }  // namespace
 
 config::GcsBackend gcs_settings() {
-  const std::string endpoint = named("KRAKEN_TEST_GCS_ENDPOINT");
+  const std::string endpoint = variable_named("KRAKEN_TEST_GCS_ENDPOINT");
   if (!endpoint.empty())
-    return {.bucket = named("KRAKEN_TEST_GCS_BUCKET"),
+    return {.bucket = variable_named("KRAKEN_TEST_GCS_BUCKET"),
             .endpoint = endpoint,
             .root_directory = kRoot,
-            .access_file = named("KRAKEN_TEST_GCS_KEY")};
+            .access_file = variable_named("KRAKEN_TEST_GCS_KEY")};
   static const GcsServer server;
   return server.settings();
 }
 
-bool gcs_fails_when_told() { return named("KRAKEN_TEST_GCS_ENDPOINT").empty(); }
+bool gcs_fails_when_told() { return variable_named("KRAKEN_TEST_GCS_ENDPOINT").empty(); }
 
 }  // namespace kraken::backend::test

@@ -18,7 +18,7 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-const std::string kContent = "the blob's bytes";
+const std::string kFileContent = "the blob's bytes";
 
 class HttpFilesTest : public ::testing::Test {
  protected:
@@ -31,11 +31,11 @@ class HttpFilesTest : public ::testing::Test {
   void serve(int head, bool has_ranges) {
     http::Router router;
     router.add(http::Method::kHead, "/files/<name>",
-               [head](http::Exchange& exchange) { return exchange.reply(head, {}, head == 200 ? kContent : ""); });
+               [head](http::Exchange& exchange) { return exchange.reply(head, {}, head == 200 ? kFileContent : ""); });
     router.add(http::Method::kGet, "/files/<name>", [has_ranges](http::Exchange& exchange) {
       const std::string& name = exchange.param(0);
       if (name != "a b" && name != "empty") return exchange.reply(404, {}, "no such file");
-      const std::string content = name == "empty" ? "" : kContent;
+      const std::string content = name == "empty" ? "" : kFileContent;
       const std::string_view range = exchange.request().headers.first("Range");
       if (range.empty() || !has_ranges) return exchange.reply(200, {}, content);
       if (content.empty()) return exchange.reply(416, {{"Content-Range", "bytes */0"}}, "");
@@ -77,8 +77,8 @@ class HttpFilesTest : public ::testing::Test {
 TEST_F(HttpFilesTest, AFileIsReadFromAnyOffsetWhetherOrNotTheServerHasRanges) {
   for (const bool has_ranges : {true, false}) {
     serve(200, has_ranges);
-    EXPECT_EQ(read("a b", 0).value(), kContent);
-    EXPECT_EQ(read("a b", 4).value(), kContent.substr(4));
+    EXPECT_EQ(read("a b", 0).value(), kFileContent);
+    EXPECT_EQ(read("a b", 4).value(), kFileContent.substr(4));
     EXPECT_EQ(read("other", 0).error().code, Code::kNotFound);
   }
 }
@@ -87,7 +87,7 @@ TEST_F(HttpFilesTest, AGetDecidesWhereHeadSaysNothing) {
   for (const int head : {200, 404, 405, 501}) {
     for (const bool has_ranges : {true, false}) {
       serve(head, has_ranges);
-      EXPECT_EQ(run(backend_->stat("a b")).value().bytes, kContent.size()) << head;
+      EXPECT_EQ(run(backend_->stat("a b")).value().bytes, kFileContent.size()) << head;
       if (head == 200) continue;
       EXPECT_EQ(run(backend_->stat("empty")).value().bytes, 0U) << head;
       const auto missing = run(backend_->stat("other"));
@@ -110,8 +110,8 @@ TEST_F(HttpFilesTest, ARedirectIsFollowed) {
   http::Server moved(loops_, pool_, std::move(router), http::Limits{}, nullptr, "moved");
   ASSERT_TRUE(moved.listen("127.0.0.1", 0));
   backend_ = made(fmt::format("http://127.0.0.1:{}/old/%s", moved.port())).value();
-  EXPECT_EQ(run(backend_->stat("a b")).value().bytes, kContent.size());
-  EXPECT_EQ(read("a b", 4).value(), kContent.substr(4));
+  EXPECT_EQ(run(backend_->stat("a b")).value().bytes, kFileContent.size());
+  EXPECT_EQ(read("a b", 4).value(), kFileContent.substr(4));
   moved.stop(std::chrono::milliseconds(10));
 }
 

@@ -16,10 +16,10 @@
 namespace kraken::backend::test {
 namespace {
 
-constexpr int kTriesMax = 600;  // of 50 ms: a machine may be busy
+constexpr int kStartTriesMax = 600;  // of 50 ms: a machine may be busy
 
 /// Standard output and error go to `log`.
-pid_t spawn(std::vector<std::string> arguments, const std::string& log) {
+pid_t spawn_logged(std::vector<std::string> arguments, const std::string& log) {
   std::vector<char*> words;
   for (std::string& argument : arguments) words.push_back(argument.data());
   words.push_back(nullptr);
@@ -62,7 +62,7 @@ MysqlServer::MysqlServer() : port_(free_port()) {
       "GRANT ALL ON kraken.* TO kraken@127.0.0.1;\n";
   if (!file::replace(folder_.path() / "init.sql", init)) std::abort();
   const std::string folder = folder_.path();
-  const pid_t installing = spawn({"mariadb-install-db", "--no-defaults", "--auth-root-authentication-method=normal",
+  const pid_t installing = spawn_logged({"mariadb-install-db", "--no-defaults", "--auth-root-authentication-method=normal",
                                   "--skip-test-db", "--innodb-log-file-size=4M", "--datadir=" + folder + "/data"},
                                  folder + "/log");
   ::waitpid(installing, nullptr, 0);
@@ -76,7 +76,7 @@ MysqlServer::~MysqlServer() {
 
 void MysqlServer::set_read_only(bool is_on) const {
   const std::string folder = folder_.path();
-  ::waitpid(spawn({"mariadb", "--no-defaults", "--socket=" + folder + "/socket", "--user=root", "-e",
+  ::waitpid(spawn_logged({"mariadb", "--no-defaults", "--socket=" + folder + "/socket", "--user=root", "-e",
                    fmt::format("SET GLOBAL read_only = {}", is_on)},
                   folder + "/log"),
             nullptr, 0);
@@ -103,8 +103,8 @@ void MysqlServer::start() {
                                      "--ssl-key=" + folder + "/key.pem",
                                      "--init-file=" + folder + "/init.sql"};
   if (::geteuid() == 0) arguments.emplace_back("--user=root");
-  process_ = spawn(std::move(arguments), folder + "/log");
-  for (int tries = 0; tries < kTriesMax; ++tries) {
+  process_ = spawn_logged(std::move(arguments), folder + "/log");
+  for (int tries = 0; tries < kStartTriesMax; ++tries) {
     if (open()()) return;
     if (::waitpid(process_, nullptr, WNOHANG) != 0) {
       process_ = -1;

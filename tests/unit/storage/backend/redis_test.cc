@@ -20,11 +20,11 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 using Kind = RedisServers::Kind;
 
-constexpr std::uint64_t kPart = 1 << 20;
-constexpr Redis::Options kOptions{.part_bytes = kPart};
+constexpr std::uint64_t kRedisPart = 1 << 20;
+constexpr Redis::Options kRedisOptions{.part_bytes = kRedisPart};
 
 /// No two parts are alike.
-std::string bytes(std::size_t size) {
+std::string value_of_size(std::size_t size) {
   std::string made(size, '\0');
   for (std::size_t i = 0; i < size; ++i) made[i] = static_cast<char>((i >> 12) + i % 251);
   return made;
@@ -53,16 +53,16 @@ class RedisTest : public ::testing::Test {
 
   const kraken::test::TemporaryFolder folder_;
   net::Loops loops_{1};
-  const std::string blob_ = bytes(2 * kPart + 1000);  // of three parts
+  const std::string blob_ = value_of_size(2 * kRedisPart + 1000);  // of three parts
 };
 
 TEST_F(RedisTest, ALargeBlobIsPartsWithAnIndexThatProvesThem) {
   const auto servers = RedisServers::empty(Kind::kOne);
-  Redis redis(servers->options(), kOptions);
+  Redis redis(servers->options(), kRedisOptions);
   ASSERT_TRUE(write(redis, "x/blob", blob_));
   EXPECT_EQ(servers->say(0, {"TYPE", "x/blob"}).text, "hash");
   EXPECT_EQ(servers->say(0, {"HGET", "x/blob", "sha256"}).text, Digest::of(blob_).hex());
-  EXPECT_EQ(servers->say(0, {"GET", "x/blob:1048576:1"}).text, blob_.substr(kPart, kPart));
+  EXPECT_EQ(servers->say(0, {"GET", "x/blob:1048576:1"}).text, blob_.substr(kRedisPart, kRedisPart));
   EXPECT_EQ(servers->say(0, {"STRLEN", "x/blob:1048576:2"}).number, 1000);
   EXPECT_EQ(servers->keys(), 4);
   EXPECT_EQ(run(redis.stat("x/blob")).value().digest, Digest::of(blob_));
@@ -76,14 +76,14 @@ TEST_F(RedisTest, ALargeBlobIsPartsWithAnIndexThatProvesThem) {
 
 TEST_F(RedisTest, ABlobWithoutOneOfItsPartsIsNotThereAndTheRestGoes) {
   const auto servers = RedisServers::empty(Kind::kOne);
-  Redis redis(servers->options(), kOptions);
+  Redis redis(servers->options(), kRedisOptions);
   ASSERT_TRUE(write(redis, "blob", blob_));
   servers->say(0, {"DEL", "blob:1048576:1"});
   EXPECT_EQ(run(redis.stat("blob")).error().code, Code::kNotFound);
   EXPECT_EQ(servers->keys(), 0);
 
   ASSERT_TRUE(write(redis, "blob", blob_));
-  const auto download = run(redis.open("blob", kPart - 10)).value();
+  const auto download = run(redis.open("blob", kRedisPart - 10)).value();
   std::vector<char> buffer(1000);
   EXPECT_EQ(run(download->read(buffer)).value(), 10U);
   servers->say(0, {"SET", "blob:1048576:1", "cut"});
@@ -93,7 +93,7 @@ TEST_F(RedisTest, ABlobWithoutOneOfItsPartsIsNotThereAndTheRestGoes) {
 
 TEST_F(RedisTest, NothingDamagedOrCutStaysThere) {
   const auto servers = RedisServers::empty(Kind::kOne);
-  Redis redis(servers->options(), kOptions);
+  Redis redis(servers->options(), kRedisOptions);
   for (const std::string& content : {blob_, std::string("small")}) {
     EXPECT_EQ(write(redis, "blob", content, Digest::of("meant")).error().code, Code::kDigestMismatch);
     EXPECT_EQ(servers->keys(), 0);
@@ -103,8 +103,8 @@ TEST_F(RedisTest, NothingDamagedOrCutStaysThere) {
 TEST_F(RedisTest, WithoutRoomSomebodyHasToAct) {
   for (const char* policy : {"noeviction", "allkeys-lru"}) {
     RedisServers servers(Kind::kOne, {"--maxmemory", "3mb", "--maxmemory-policy", policy});
-    Redis redis(servers.options(), kOptions);
-    const auto written = write(redis, "blob", bytes(5 * kPart));
+    Redis redis(servers.options(), kRedisOptions);
+    const auto written = write(redis, "blob", value_of_size(5 * kRedisPart));
     ASSERT_FALSE(written) << policy;
     EXPECT_EQ(written.error().code, Code::kDenied) << written.error().detail;
     EXPECT_THAT(written.error().detail, HasSubstr("maxmemory")) << policy;
@@ -114,7 +114,7 @@ TEST_F(RedisTest, WithoutRoomSomebodyHasToAct) {
 
 TEST_F(RedisTest, ATtlIsThatOfAllKeys) {
   const auto servers = RedisServers::empty(Kind::kOne);
-  Redis redis(servers->options(), {.part_bytes = kPart, .ttl = std::chrono::hours(1)});
+  Redis redis(servers->options(), {.part_bytes = kRedisPart, .ttl = std::chrono::hours(1)});
   ASSERT_TRUE(write(redis, "blob", blob_));
   ASSERT_TRUE(run(redis.put("tag", "value")));
   for (const char* key : {"blob", "blob:1048576:0", "blob:1048576:2", "tag"}) {
@@ -125,7 +125,7 @@ TEST_F(RedisTest, ATtlIsThatOfAllKeys) {
 
 TEST_F(RedisTest, APrefixIsNoPattern) {
   const auto servers = RedisServers::empty(Kind::kOne);
-  Redis redis(servers->options(), kOptions);
+  Redis redis(servers->options(), kRedisOptions);
   for (const char* key : {"a*[b]/1", "axb/2", "a*[b]/repository:7"}) ASSERT_TRUE(run(redis.put(key, "x")));
   EXPECT_THAT(run(redis.list("a*[b]/", 10)).value(), ElementsAre("a*[b]/1", "a*[b]/repository:7"));
 }
@@ -135,7 +135,7 @@ TEST_F(RedisTest, ALoginIsNeededAndNeverShown) {
   const auto put = [&](const RedisLogin& login) {
     RedisCluster::Options options = servers.options();
     options.login = login;
-    Redis redis(std::move(options), kOptions);
+    Redis redis(std::move(options), kRedisOptions);
     return run(redis.put("a", "x"));
   };
   EXPECT_TRUE(put({.username = "", .password = "right-word"}));
@@ -152,7 +152,7 @@ TEST_F(RedisTest, AServerThatRepeatsThePasswordIsNotQuoted) {
   ASSERT_THAT(servers.say(0, {"AUTH", "secret-word"}).text, HasSubstr("secret-word"));
   RedisCluster::Options options = servers.options();
   options.login.password = "secret-word";
-  Redis redis(std::move(options), kOptions);
+  Redis redis(std::move(options), kRedisOptions);
   const auto put = run(redis.put("a", "x"));
   ASSERT_FALSE(put);
   EXPECT_EQ(put.error().code, Code::kDenied);
@@ -161,7 +161,7 @@ TEST_F(RedisTest, AServerThatRepeatsThePasswordIsNotQuoted) {
 
 TEST_F(RedisTest, AKeptConnectionThatTheServerClosedIsReplaced) {
   const auto servers = RedisServers::empty(Kind::kOne);
-  Redis redis(servers->options(), kOptions);
+  Redis redis(servers->options(), kRedisOptions);
   ASSERT_TRUE(run(redis.put("a", "x")));
   servers->say(0, {"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"});
   EXPECT_EQ(run(redis.stat("a")).value().bytes, 1U);
@@ -203,7 +203,7 @@ class MovingSlot {
 
 TEST_F(RedisTest, ASlotThatIsBeingMovedIsReadAndWrittenWhereItGoes) {
   const auto servers = RedisServers::empty(Kind::kCluster);
-  Redis redis(servers->options(), kOptions);
+  Redis redis(servers->options(), kRedisOptions);
   MovingSlot slot(*servers, "blob:1048576:1");
   slot.begin();
   ASSERT_TRUE(write(redis, "blob", blob_));
@@ -215,7 +215,7 @@ TEST_F(RedisTest, ASlotThatIsBeingMovedIsReadAndWrittenWhereItGoes) {
 
 TEST_F(RedisTest, ASlotThatHasMovedIsFoundAgain) {
   const auto servers = RedisServers::empty(Kind::kCluster);
-  Redis redis(servers->options(), kOptions);
+  Redis redis(servers->options(), kRedisOptions);
   ASSERT_TRUE(run(redis.put("tag", "x")));  // from here on it has a map
   MovingSlot slot(*servers, "blob:1048576:2");
   slot.begin();
@@ -231,7 +231,7 @@ TEST_F(RedisTest, ASlotThatNobodyHasIsWaitedFor) {
     for (std::size_t i = 0; i < 3; ++i) servers->say(i, {"CONFIG", "SET", "cluster-require-full-coverage", value});
   };
   serve_the_rest("no");
-  Redis redis(servers->options(), kOptions);
+  Redis redis(servers->options(), kRedisOptions);
   MovingSlot slot(*servers, "foo");
   slot.drop();
   EXPECT_THAT(run(redis.put("foo", "x")).error().detail, HasSubstr("CLUSTERDOWN"));
@@ -248,14 +248,14 @@ TEST_F(RedisTest, SomeOfAClustersAddressesMayBeDown) {
   const auto servers = RedisServers::empty(Kind::kCluster);
   RedisCluster::Options options = servers->options();
   options.addresses = {{"127.0.0.1", test::free_port()}, options.addresses[1]};
-  Redis redis(std::move(options), kOptions);
+  Redis redis(std::move(options), kRedisOptions);
   EXPECT_TRUE(write(redis, "blob", blob_));
 }
 
 TEST_F(RedisTest, AServerUnderTheOthersNameIsToldSo) {
   const auto stat = [&](RedisCluster::Options options) {
     options.is_cluster = !options.is_cluster;
-    Redis redis(std::move(options), kOptions);
+    Redis redis(std::move(options), kRedisOptions);
     return run(redis.stat("foo")).error();
   };
   const Error one = stat(RedisServers::empty(Kind::kOne)->options());

@@ -9,7 +9,7 @@
 namespace kraken::backend::resp {
 namespace {
 
-using Kind = Reply::Kind;
+using ReplyKind = Reply::Kind;
 
 /// Gives the text in steps of so many bytes. What stands behind the reply is left.
 Result<Reply> parse(std::string_view text, std::size_t step) {
@@ -35,14 +35,14 @@ TEST(Resp, ARepliesPiecesMayHaveAnySize) {
     ASSERT_TRUE(reply) << step;
     ASSERT_EQ(reply->items.size(), 6U);
     EXPECT_EQ(reply->items[0].text, "OK");
-    EXPECT_EQ(reply->items[1].kind, Kind::kError);
+    EXPECT_EQ(reply->items[1].kind, ReplyKind::kError);
     EXPECT_EQ(reply->items[1].text, "ERR no");
     EXPECT_EQ(reply->items[2].number, -7);
     EXPECT_EQ(reply->items[3].text, "\r\n\r\n");
-    EXPECT_EQ(reply->items[4].kind, Kind::kNothing);
+    EXPECT_EQ(reply->items[4].kind, ReplyKind::kNothing);
     ASSERT_EQ(reply->items[5].items.size(), 2U);
-    EXPECT_EQ(reply->items[5].items[0].kind, Kind::kList);
-    EXPECT_EQ(reply->items[5].items[1].kind, Kind::kText);
+    EXPECT_EQ(reply->items[5].items[0].kind, ReplyKind::kList);
+    EXPECT_EQ(reply->items[5].items[1].kind, ReplyKind::kText);
   }
 }
 

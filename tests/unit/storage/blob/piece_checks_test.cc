@@ -15,7 +15,7 @@
 namespace kraken::blob {
 namespace {
 
-constexpr std::uint64_t kPiece = 4 * PieceChecks::kUnitBytes;
+constexpr std::uint64_t kCheckedPiece = 4 * PieceChecks::kUnitBytes;
 
 std::string random_blob(std::size_t bytes, std::uint64_t seed) {
   Rng rng(seed);
@@ -54,19 +54,19 @@ class PieceChecksTest : public ::testing::Test {
 
   const test::TemporaryFolder folder;
   UniqueFd fd;
-  const std::string blob = random_blob(2 * kPiece + 1000, 3);
-  const MetaInfo metainfo = make_metainfo(blob, kPiece);
+  const std::string blob = random_blob(2 * kCheckedPiece + 1000, 3);
+  const MetaInfo metainfo = make_metainfo(blob, kCheckedPiece);
 };
 
 TEST_F(PieceChecksTest, WhatNobodyComparedIsNotReadyAlthoughItIsInMemory) {
   PieceChecks checks(metainfo);
   ASSERT_TRUE(file::in_page_cache(fd.get(), 0, blob.size()));
   EXPECT_FALSE(checks.ready(fd.get(), 0, 1));
-  EXPECT_EQ(read(checks, kPiece + 5, 100), blob.substr(kPiece + 5, 100));
-  EXPECT_TRUE(checks.ready(fd.get(), kPiece, kPiece));  // its whole piece was compared for that
-  EXPECT_FALSE(checks.ready(fd.get(), kPiece, kPiece + 1));
+  EXPECT_EQ(read(checks, kCheckedPiece + 5, 100), blob.substr(kCheckedPiece + 5, 100));
+  EXPECT_TRUE(checks.ready(fd.get(), kCheckedPiece, kCheckedPiece));  // its whole piece was compared for that
+  EXPECT_FALSE(checks.ready(fd.get(), kCheckedPiece, kCheckedPiece + 1));
   ASSERT_TRUE(checks.check(fd.get(), 2));
-  EXPECT_TRUE(checks.ready(fd.get(), kPiece, kPiece + 1000));
+  EXPECT_TRUE(checks.ready(fd.get(), kCheckedPiece, kCheckedPiece + 1000));
   EXPECT_FALSE(checks.damaged());
 }
 
@@ -94,19 +94,19 @@ TEST_F(PieceChecksTest, WhatLeftMemoryIsReadAndComparedAgain) {
   forget();
   EXPECT_FALSE(checks.ready(fd.get(), 0, 10));
   EXPECT_EQ(read(checks, 0, 10), blob.substr(0, 10));
-  EXPECT_TRUE(checks.ready(fd.get(), 0, kPiece));
-  EXPECT_FALSE(checks.ready(fd.get(), 0, kPiece + 1)) << "nothing beyond what was compared may have been read ahead";
+  EXPECT_TRUE(checks.ready(fd.get(), 0, kCheckedPiece));
+  EXPECT_FALSE(checks.ready(fd.get(), 0, kCheckedPiece + 1)) << "nothing beyond what was compared may have been read ahead";
 }
 
 TEST_F(PieceChecksTest, ADamagedByteIsNeverGiven) {
   for (const bool compared_before : {false, true}) {
     PieceChecks checks(metainfo);
     if (compared_before) ASSERT_TRUE(checks.check(fd.get(), 1));
-    damage(kPiece + PieceChecks::kUnitBytes + 7);
+    damage(kCheckedPiece + PieceChecks::kUnitBytes + 7);
     EXPECT_EQ(read(checks, 3, 10), blob.substr(3, 10));
     EXPECT_FALSE(checks.damaged());
     std::string into(100, '\0');
-    const auto got = checks.read(fd.get(), kPiece + PieceChecks::kUnitBytes, into);
+    const auto got = checks.read(fd.get(), kCheckedPiece + PieceChecks::kUnitBytes, into);
     ASSERT_FALSE(got);
     EXPECT_EQ(got.error().code, Code::kCorrupt);
     EXPECT_TRUE(checks.damaged());
@@ -130,7 +130,7 @@ TEST_F(PieceChecksTest, ABlobWithoutMetainfoIsComparedByItsDigest) {
 
 TEST_F(PieceChecksTest, AFileThatEndsEarlyIsDamaged) {
   PieceChecks checks(metainfo);
-  ASSERT_EQ(::ftruncate(fd.get(), static_cast<off_t>(kPiece + 10)), 0);
+  ASSERT_EQ(::ftruncate(fd.get(), static_cast<off_t>(kCheckedPiece + 10)), 0);
   EXPECT_EQ(checks.check(fd.get(), 1).error().code, Code::kCorrupt);
   EXPECT_TRUE(checks.check(fd.get(), 0));
 }

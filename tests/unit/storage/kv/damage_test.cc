@@ -24,7 +24,7 @@ namespace fs = std::filesystem;
 
 constexpr int kRows = 6'000;
 
-std::string key(int row) { return shard_prefix(ShardId{7}) + fmt::format("row{:05}", row); }
+std::string row_key(int row) { return shard_prefix(ShardId{7}) + fmt::format("row{:05}", row); }
 std::string value(int row) { return fmt::format("{:0>60}", row); }
 
 struct Table {
@@ -68,11 +68,11 @@ class Damage : public ::testing::Test {
     const std::unique_ptr<rocksdb::DB> database(raw_database);
     rocksdb::ColumnFamilyHandle* tags = handles[raw(Family::kTag) + 1];
     for (const int odd : {0, 1}) {  // two tables that overlap: else one would only be moved down
-      for (int row = odd; row < kRows; row += 2) ASSERT_TRUE(database->Put({}, tags, key(row), value(row)).ok());
+      for (int row = odd; row < kRows; row += 2) ASSERT_TRUE(database->Put({}, tags, row_key(row), value(row)).ok());
       ASSERT_TRUE(database->Flush({}, tags).ok());
     }
     ASSERT_TRUE(database->CompactRange({}, tags, nullptr, nullptr).ok());
-    for (int row = 0; row < kRows; row += 500) ASSERT_TRUE(database->Put({}, tags, key(row), value(row)).ok());
+    for (int row = 0; row < kRows; row += 500) ASSERT_TRUE(database->Put({}, tags, row_key(row), value(row)).ok());
     ASSERT_TRUE(database->Flush({}, tags).ok());
     rocksdb::ColumnFamilyMetaData metadata;
     database->GetColumnFamilyMetaData(tags, &metadata);
@@ -140,8 +140,8 @@ TEST_F(Damage, AScanNeverComesBackShort) {
     flip(damaged.path, at);
     expect_damage(count("", "", false), damaged, fmt::format("byte {} upwards", at));
     expect_damage(count("", "", true), damaged, fmt::format("byte {} downwards", at));
-    expect_damage(count(key(10), damaged.last, false), damaged, fmt::format("byte {} from the middle upwards", at));
-    expect_damage(count(damaged.first, key(kRows - 10), true), damaged,
+    expect_damage(count(row_key(10), damaged.last, false), damaged, fmt::format("byte {} from the middle upwards", at));
+    expect_damage(count(damaged.first, row_key(kRows - 10), true), damaged,
                   fmt::format("byte {} from the middle downwards", at));
     EXPECT_EQ(count("", damaged.first, false).value() + count(damaged.last + '\0', "", false).value(),
               kRows - std::stoi(damaged.last.substr(5)) + std::stoi(damaged.first.substr(5)) - 1)
@@ -156,7 +156,7 @@ TEST_F(Damage, APointReadIsRightOrAnError) {
   flip(damaged.path, fs::file_size(damaged.path) / 2);
   int errors = 0;
   for (int row = 0; row < kRows; ++row) {
-    const auto read = store_->get(Family::kTag, key(row));
+    const auto read = store_->get(Family::kTag, row_key(row));
     if (read) {
       ASSERT_EQ(read->value_or("none"), value(row));
       continue;
@@ -164,8 +164,8 @@ TEST_F(Damage, APointReadIsRightOrAnError) {
     ++errors;
     EXPECT_EQ(read.error().code, Code::kCorrupt);
     EXPECT_NE(read.error().detail.find(damaged.path.filename().string()), std::string::npos) << read.error().detail;
-    EXPECT_GE(key(row), damaged.first);
-    EXPECT_LE(key(row), damaged.last);
+    EXPECT_GE(row_key(row), damaged.first);
+    EXPECT_LE(row_key(row), damaged.last);
   }
   EXPECT_GT(errors, 10);
   EXPECT_LT(errors, 100) << "one block's rows";
@@ -178,16 +178,16 @@ TEST_F(Damage, AHealthyStoreIsNeverCalledDamaged) {
     const int first = static_cast<int>(rng.below(kRows)), most = static_cast<int>(rng.below(300));
     int rows = 0;
     const auto scanned =
-        store_->scan(Family::kTag, key(first), "", turn % 2 == 0, [&](std::string_view, std::string_view) {
-          EXPECT_TRUE(store_->get(Family::kTag, key(static_cast<int>(rng.below(kRows))))) << "within a scan";
+        store_->scan(Family::kTag, row_key(first), "", turn % 2 == 0, [&](std::string_view, std::string_view) {
+          EXPECT_TRUE(store_->get(Family::kTag, row_key(static_cast<int>(rng.below(kRows))))) << "within a scan";
           return ++rows < most;
         });
     ASSERT_TRUE(scanned) << scanned.error().to_string();
     if (turn % 20 != 0) continue;
     // Erased ranges, and tables that appear and go meanwhile.
     Batch batch;
-    batch.erase_range(Family::kTag, key(first), key(first + 100));
-    for (int row = first; row < std::min(first + 100, kRows); ++row) batch.put(Family::kTag, key(row), value(row));
+    batch.erase_range(Family::kTag, row_key(first), row_key(first + 100));
+    for (int row = first; row < std::min(first + 100, kRows); ++row) batch.put(Family::kTag, row_key(row), value(row));
     ASSERT_TRUE(store_->write(batch, Durability::kBuffered));
     ASSERT_TRUE(store_->flush());
   }
@@ -205,8 +205,8 @@ class Mended : public Damage {
       Batch batch;
       batch.erase_range(gap->family, gap->from, gap->to);
       for (int row = 0; row < kRows; ++row) {
-        if (key(row) < gap->from || key(row) >= gap->to) continue;
-        batch.put(gap->family, key(row), value(row));
+        if (row_key(row) < gap->from || row_key(row) >= gap->to) continue;
+        batch.put(gap->family, row_key(row), value(row));
       }
       EXPECT_TRUE(store_->write(batch, Durability::kSynced));
       const int rows = static_cast<int>(batch.operations().size()) - 1;
@@ -222,7 +222,7 @@ class Mended : public Damage {
   }
   void expect_all() {
     for (const bool reverse : {false, true}) EXPECT_EQ(count("", "", reverse).value_or(-1), kRows);
-    for (int row = 0; row < kRows; ++row) ASSERT_EQ(store_->get(Family::kTag, key(row)).value(), value(row));
+    for (int row = 0; row < kRows; ++row) ASSERT_EQ(store_->get(Family::kTag, row_key(row)).value(), value(row));
   }
 };
 
@@ -238,7 +238,7 @@ TEST_F(Mended, TablesBelowLevel0AreReplacedAndTheStoreStartsAgain) {
   const int asked = mend();
   EXPECT_GT(asked, 100);
   EXPECT_LT(asked, 1'500) << "a table has some 350 rows";
-  const auto old = before->get(Family::kTag, key(1));
+  const auto old = before->get(Family::kTag, row_key(1));
   ASSERT_FALSE(old) << "it could lack what the removed tables had";
   EXPECT_EQ(old.error().code, Code::kUnavailable);
   before.reset();
@@ -263,7 +263,7 @@ TEST_F(Mended, ACompactionThatMeetsDamageEndsNothing) {
   flip(table().path, fs::file_size(table().path) / 2);
   for (int turn = 0; turn < 6; ++turn) {
     Batch batch;
-    for (int row = turn; row < kRows; row += 6) batch.put(Family::kTag, key(row), value(row));
+    for (int row = turn; row < kRows; row += 6) batch.put(Family::kTag, row_key(row), value(row));
     ASSERT_TRUE(store_->write(batch, Durability::kBuffered));
     ASSERT_TRUE(store_->flush());
   }

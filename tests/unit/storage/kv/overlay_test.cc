@@ -9,10 +9,10 @@
 namespace kraken::kv {
 namespace {
 
-using Rows = std::vector<std::pair<std::string, std::string>>;
+using Pairs = std::vector<std::pair<std::string, std::string>>;
 
-Rows rows(const View& view, Family family, std::string_view from, std::string_view to, bool reverse, std::size_t most) {
-  Rows found;
+Pairs first_rows(const View& view, Family family, std::string_view from, std::string_view to, bool reverse, std::size_t most) {
+  Pairs found;
   EXPECT_TRUE(view.scan(family, from, to, reverse, [&](std::string_view key, std::string_view value) {
     found.emplace_back(key, value);
     return found.size() < most;
@@ -32,7 +32,7 @@ TEST(Overlay, ReadsItsOwnWritesOverTheBase) {
   overlay.put(Family::kTag, "c", "3");
   EXPECT_EQ(overlay.get(Family::kTag, "a").value(), "9");
   EXPECT_EQ(overlay.get(Family::kTag, "b").value(), std::nullopt);
-  EXPECT_EQ(rows(overlay, Family::kTag, "", "", false, 10), (Rows{{"a", "9"}, {"c", "3"}}));
+  EXPECT_EQ(first_rows(overlay, Family::kTag, "", "", false, 10), (Pairs{{"a", "9"}, {"c", "3"}}));
   EXPECT_EQ(store.get(Family::kTag, "a").value(), "1");
   EXPECT_EQ(overlay.get(Family::kBlob, "a").value(), std::nullopt);
 }
@@ -74,11 +74,11 @@ TEST(Overlay, BehavesLikeTheStoreItStandsFor) {
       const std::string to = rng.chance(0.3) ? "" : key();
       const bool reverse = rng.chance(0.5);
       const std::size_t most = 1 + rng.below(6);
-      ASSERT_EQ(rows(overlay, Family::kTag, from, to, reverse, most), rows(expected, Family::kTag, from, to, reverse, most));
+      ASSERT_EQ(first_rows(overlay, Family::kTag, from, to, reverse, most), first_rows(expected, Family::kTag, from, to, reverse, most));
     }
     ASSERT_TRUE(base.write(overlay.take_batch(), Durability::kSynced));
     ASSERT_TRUE(overlay.empty());
-    ASSERT_EQ(rows(base, Family::kTag, "", "", false, 99), rows(expected, Family::kTag, "", "", false, 99));
+    ASSERT_EQ(first_rows(base, Family::kTag, "", "", false, 99), first_rows(expected, Family::kTag, "", "", false, 99));
   }
 }
 

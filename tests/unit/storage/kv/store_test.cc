@@ -10,10 +10,10 @@
 namespace kraken::kv {
 namespace {
 
-using Rows = std::vector<std::pair<std::string, std::string>>;
+using Pairs = std::vector<std::pair<std::string, std::string>>;
 
-Rows rows(const View& view, Family family, std::string_view from, std::string_view to, bool reverse) {
-  Rows found;
+Pairs rows(const View& view, Family family, std::string_view from, std::string_view to, bool reverse) {
+  Pairs found;
   EXPECT_TRUE(view.scan(family, from, to, reverse, [&](std::string_view key, std::string_view value) {
     found.emplace_back(key, value);
     return true;
@@ -67,16 +67,16 @@ TEST_P(StoreSuite, ABatchIsAppliedInOrder) {
   batch.erase(Family::kTag, "c");
   batch.put(Family::kBlob, "b", "other family");
   ASSERT_TRUE(store_->write(batch, Durability::kSynced));
-  EXPECT_EQ(rows(*store_, Family::kTag, "", "", false), (Rows{{"b", "4"}}));
+  EXPECT_EQ(rows(*store_, Family::kTag, "", "", false), (Pairs{{"b", "4"}}));
   EXPECT_EQ(store_->get(Family::kBlob, "b").value(), "other family");
   EXPECT_EQ(store_->get(Family::kTag, "a").value(), std::nullopt);
 }
 
 TEST_P(StoreSuite, ScansAreHalfOpenAndGoBothWays) {
   for (const char* name : {"a", "b", "c", "d"}) put(*store_, Family::kTask, name, name);
-  EXPECT_EQ(rows(*store_, Family::kTask, "b", "d", false), (Rows{{"b", "b"}, {"c", "c"}}));
-  EXPECT_EQ(rows(*store_, Family::kTask, "b", "d", true), (Rows{{"c", "c"}, {"b", "b"}}));
-  EXPECT_EQ(rows(*store_, Family::kTask, "c", "", true), (Rows{{"d", "d"}, {"c", "c"}}));
+  EXPECT_EQ(rows(*store_, Family::kTask, "b", "d", false), (Pairs{{"b", "b"}, {"c", "c"}}));
+  EXPECT_EQ(rows(*store_, Family::kTask, "b", "d", true), (Pairs{{"c", "c"}, {"b", "b"}}));
+  EXPECT_EQ(rows(*store_, Family::kTask, "c", "", true), (Pairs{{"d", "d"}, {"c", "c"}}));
   EXPECT_TRUE(rows(*store_, Family::kTask, "c", "c", false).empty());
   EXPECT_TRUE(rows(*store_, Family::kTask, "d", "a", false).empty());
 }
@@ -86,7 +86,7 @@ TEST_P(StoreSuite, ASnapshotDoesNotMove) {
   const auto snapshot = store_->snapshot();
   put(*store_, Family::kTag, "a", "2");
   put(*store_, Family::kTag, "b", "2");
-  EXPECT_EQ(rows(*snapshot, Family::kTag, "", "", false), (Rows{{"a", "1"}}));
+  EXPECT_EQ(rows(*snapshot, Family::kTag, "", "", false), (Pairs{{"a", "1"}}));
   EXPECT_EQ(snapshot->get(Family::kTag, "a").value(), "1");
 }
 
@@ -129,11 +129,11 @@ TEST_P(StoreSuite, AnImportReplacesOneShardInEveryFamily) {
     import->reset();
     for (int i = 0; i < 2; ++i) {
       EXPECT_EQ(rows(*store_, Family::kTag, "", "", false),
-                (Rows{{key(1, "a"), "1"}, {key(1, "old"), "2"}, {key(2, "stays"), "x"}}));
+                (Pairs{{key(1, "a"), "1"}, {key(1, "old"), "2"}, {key(2, "stays"), "x"}}));
       EXPECT_TRUE(rows(*store_, Family::kBlob, "", "", false).empty());
       EXPECT_EQ(store_->get(Family::kSession, key(1, "a")).value(), last);
       EXPECT_EQ(rows(*store_, Family::kRaft, "", "", false),
-                (Rows{{key(1, "log0"), "kept"}, {key(1, "snap"), "meta"}, {key(1, "vote"), "x"}}));
+                (Pairs{{key(1, "log0"), "kept"}, {key(1, "snap"), "meta"}, {key(1, "vote"), "x"}}));
       restart();
     }
     put(*store_, Family::kTag, key(1, "after"), "y");
@@ -176,7 +176,7 @@ TEST(MemoryStore, ACrashForgetsWhatWasNotSyncedAndKeepsAPrefix) {
   put(store, Family::kTag, "c", "3", Durability::kBuffered);
   EXPECT_EQ(store.unsynced(), 2U);
   store.crash(1);
-  EXPECT_EQ(rows(store, Family::kTag, "", "", false), (Rows{{"a", "1"}, {"b", "2"}}));
+  EXPECT_EQ(rows(store, Family::kTag, "", "", false), (Pairs{{"a", "1"}, {"b", "2"}}));
 }
 
 TEST(RocksStore, ASecondProcessIsRefusedAndAReaderIsNot) {

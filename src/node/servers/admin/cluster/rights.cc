@@ -24,20 +24,20 @@ using access::Directory;
 using api::Permissions;
 using api::Saved;
 using http::RequestHead;
-using Shared = std::shared_ptr<const RightsDeps>;
+using SharedRights = std::shared_ptr<const RightsDeps>;
 
-net::Task<std::shared_ptr<const policy::Snapshot>> current_rights(Shared deps) {
+net::Task<std::shared_ptr<const policy::Snapshot>> current_rights(SharedRights deps) {
   return deps->policy->current({std::string(metadata::kRightsPrefix)});
 }
 
-net::Task<Saved> behind(Shared deps) {
+net::Task<Saved> behind(SharedRights deps) {
   const StatusDeps& cluster = *deps->cluster;
   KR_CO_TRY(const Strings nodes, co_await access::wait_until_applied(*cluster.nodes, *deps->metadata, *cluster.followed,
                                                                      std::string(metadata::kRightsPrefix)));
   co_return Saved{nodes};
 }
 
-net::Task<bool> put(Shared deps, std::string name, std::optional<std::string> value) {
+net::Task<bool> put(SharedRights deps, std::string name, std::optional<std::string> value) {
   return deps->metadata->settings().put_text(std::move(name), std::move(value));
 }
 
@@ -50,7 +50,7 @@ Result<> check_nothing_remains(const Strings& remains) {
 // ---- certificates
 
 /// `name` is "<role>/<label>".
-net::Task<void> revoke_name(Shared deps, std::string name) {
+net::Task<void> revoke_name(SharedRights deps, std::string name) {
   const auto second = std::chrono::floor<std::chrono::seconds>(system_clock().wall());
   KR_CO_CHECK(co_await put(deps, metadata::kRevokedNames.of(name), std::to_string(second.time_since_epoch().count())));
   // Certificates have whole seconds. One issued after the response must fall into the next.
@@ -60,7 +60,7 @@ net::Task<void> revoke_name(Shared deps, std::string name) {
 }
 
 /// Lets the revocation that follows end with the agent's certificate, unless an earlier one lasts longer.
-net::Task<void> limit_revocation(Shared deps, std::string label, metadata::Setting reservation) {
+net::Task<void> limit_revocation(SharedRights deps, std::string label, metadata::Setting reservation) {
   const metadata::Settings settings = deps->metadata->settings();
   const std::string until = access::AgentNames::expiry_of(reservation, system_clock().wall());
   KR_CO_TRY(const auto earlier, co_await settings.get(metadata::kRevokedNames.of("agent/" + label)));
@@ -70,7 +70,7 @@ net::Task<void> limit_revocation(Shared deps, std::string label, metadata::Setti
   });
 }
 
-net::Task<Saved> revoke_certificate(Shared deps, Permissions::Certificate request) {
+net::Task<Saved> revoke_certificate(SharedRights deps, Permissions::Certificate request) {
   const auto& [name, key, accepts_unknown] = request;
   std::string warning;
   if (key.empty() && name.starts_with("agent/")) {
@@ -106,7 +106,7 @@ net::Task<Saved> revoke_certificate(Shared deps, Permissions::Certificate reques
   co_return answer;
 }
 
-net::Task<api::Revocations> list_revocations(Shared deps) {
+net::Task<api::Revocations> list_revocations(SharedRights deps) {
   KR_CO_TRY(const auto snapshot, co_await current_rights(deps));
   const net::Revocations revoked = Directory::of(*snapshot).revocations();
   co_return api::Revocations{revoked.keys, revoked.names};
@@ -114,7 +114,7 @@ net::Task<api::Revocations> list_revocations(Shared deps) {
 
 // ---- users and groups
 
-net::Task<Saved> put_user(Shared deps, Permissions::User request, std::string hash) {
+net::Task<Saved> put_user(SharedRights deps, Permissions::User request, std::string hash) {
   const std::string& name = request.name;
   KR_CO_TRY(const std::string setting, policy::user_row(name));
   if (deps->gate->is_in_users_file(name))
@@ -134,7 +134,7 @@ net::Task<Saved> put_user(Shared deps, Permissions::User request, std::string ha
 }
 
 /// A token or certificate does not suffice, because the password would outlast it.
-net::Task<Saved> change_password(Shared deps, const RequestHead& head, std::string hash) {
+net::Task<Saved> change_password(SharedRights deps, const RequestHead& head, std::string hash) {
   const std::string name = head.subject.name.substr(head.subject.name.find(':') + 1);
   if (head.subject.kind != http::Subject::Kind::kUser || access::credentials(head, "Basic").empty() ||
       !policy::user_row(name) || deps->gate->has_issuer(head.subject.name))
@@ -144,7 +144,7 @@ net::Task<Saved> change_password(Shared deps, const RequestHead& head, std::stri
 }
 
 /// Somebody who gets the name later does not get his rights.
-net::Task<Saved> delete_user(Shared deps, api::ByName request) {
+net::Task<Saved> delete_user(SharedRights deps, api::ByName request) {
   const std::string& name = request.name;
   KR_CO_TRY(const std::string setting, policy::user_row(name));
   const metadata::Settings settings = deps->metadata->settings();
@@ -168,7 +168,7 @@ net::Task<Saved> delete_user(Shared deps, api::ByName request) {
   co_return answer;
 }
 
-net::Task<Saved> change_group(bool enters, Shared deps, const RequestHead& head, Permissions::Member request) {
+net::Task<Saved> change_group(bool enters, SharedRights deps, const RequestHead& head, Permissions::Member request) {
   KR_CO_TRY(const std::string setting, policy::member_row(request.name, request.who));
   const policy::Author author = access::author_of(deps->gate, head);
   const policy::Value member = config::GroupMember{request.name, request.who};
@@ -195,7 +195,7 @@ net::Task<Saved> change_group(bool enters, Shared deps, const RequestHead& head,
 // ---- rules
 
 /// Compared with what stood there, so that of two changes of one rule at the same moment none is lost.
-net::Task<void> change_rule(Shared deps, std::string name, std::function<Result<>(std::vector<std::string>&)> change) {
+net::Task<void> change_rule(SharedRights deps, std::string name, std::function<Result<>(std::vector<std::string>&)> change) {
   return policy::edit_row(deps->metadata->settings(), std::move(name),
                           [change](std::optional<std::string>& text) -> Result<> {
                             std::vector<std::string> may = policy::may_of(text.value_or(""));
@@ -209,7 +209,7 @@ void take_out(std::vector<std::string>& from, const std::vector<std::string>& wh
   std::erase_if(from, [&](const std::string& one) { return std::ranges::find(what, one) != what.end(); });
 }
 
-net::Task<Saved> grant(Shared deps, const RequestHead& head, Permissions::Rule request) {
+net::Task<Saved> grant(SharedRights deps, const RequestHead& head, Permissions::Rule request) {
   const config::AccessRule rule{{request.repositories}, {request.to}, policy::may_of(request.may)};
   KR_CO_TRY(const std::string name, policy::rule_row(rule));
   const policy::Author author = access::author_of(deps->gate, head);
@@ -238,7 +238,7 @@ std::string narrower_grants(const RightsDeps& deps, const RequestHead& head, con
   return grants.empty() ? "" : fmt::format("{} keeps its permissions on {}", rule.to.front(), fmt::join(grants, ", "));
 }
 
-net::Task<Saved> revoke(Shared deps, const RequestHead& head, Permissions::Rule request) {
+net::Task<Saved> revoke(SharedRights deps, const RequestHead& head, Permissions::Rule request) {
   config::AccessRule rule{{request.repositories}, {request.to}, policy::may_of(request.may)};
   const bool is_all = rule.may.empty();
   if (is_all) rule.may = {"list"};  // any, to name it by
@@ -292,7 +292,7 @@ std::vector<api::Directory::User> users_of(const access::Gate& gate, const polic
   return users;
 }
 
-net::Task<api::Directory> list(Shared deps, const RequestHead& head) {
+net::Task<api::Directory> list_directory(SharedRights deps, const RequestHead& head) {
   KR_CO_TRY(const auto snapshot, co_await current_rights(deps));
   api::Directory all;
   const bool sees_all = may(head, http::Verb::kAdmin, "**");
@@ -320,7 +320,7 @@ net::Task<api::Directory> list(Shared deps, const RequestHead& head) {
   co_return all;
 }
 
-net::Task<api::Explanation> explain(Shared deps, const RequestHead& head, Permissions::Question request) {
+net::Task<api::Explanation> explain_permission(SharedRights deps, const RequestHead& head, Permissions::Question request) {
   const auto verb = access::verb_of(request.verb);
   if (!verb)
     co_return fail(Code::kInvalidArgument,
@@ -340,9 +340,9 @@ void add_rights_routes(http::Router& router, RightsDeps deps) {
     if (gate != nullptr) return {};
     return fail(Code::kUnsupported, "authentication is disabled; set `access.enabled: true`, without `access.open`");
   });
-  serve(api::kPermissions.list, list);
-  serve(api::kPermissions.node_state, [](const Shared& all) { return RightsState{all->gate->shared_state()}; });
-  serve(api::kPermissions.explain, explain);
+  serve(api::kPermissions.list, list_directory);
+  serve(api::kPermissions.node_state, [](const SharedRights& all) { return RightsState{all->gate->shared_state()}; });
+  serve(api::kPermissions.explain, explain_permission);
   serve(api::kPermissions.grant, grant);
   serve(api::kPermissions.revoke, revoke);
   serve(api::kPermissions.revocations, list_revocations);

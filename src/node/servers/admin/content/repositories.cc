@@ -27,7 +27,7 @@ Result<Repository> administered(const http::RequestHead& head, std::string_view 
   return repository;
 }
 
-net::Task<api::RepositoryContent> show(const Deps& deps, const http::RequestHead& head, api::ByName request) {
+net::Task<api::RepositoryContent> show_repository(const Deps& deps, const http::RequestHead& head, api::ByName request) {
   KR_CO_TRY(Repository repository, administered(head, request.name));
   KR_CO_TRY(const auto content, co_await tasks::content_of(deps.catalog, std::move(repository)));
   co_return api::RepositoryContent{content.tags, content.untagged};
@@ -95,7 +95,7 @@ net::Task<api::Undeleted> undelete(const Deps& deps, const http::RequestHead& he
 void add_repository_routes(http::Router& router, jobs::Runner& runner, catalog::Catalog& catalog,
                            tasks::PushLoad push_load) {
   const api::Binder serve(router, Deps{runner, catalog, push_load});
-  serve(api::kRepositories.show, show);
+  serve(api::kRepositories.show, show_repository);
   serve(api::kRepositories.remove, remove);
   serve(api::kRepositories.deleted, show_deleted);
   serve(api::kRepositories.undelete, undelete);

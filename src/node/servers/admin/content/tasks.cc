@@ -19,7 +19,7 @@ using metadata::state::Task;
 
 constexpr std::uint32_t kPage = 1000;
 constexpr std::size_t kShownMax = 1000;
-constexpr std::size_t kShardsAtOnce = 16;
+constexpr std::size_t kListedShardsAtOnce = 16;
 constexpr std::size_t kCountedMax = 20'000;  // of one shard
 
 struct Shown {
@@ -84,7 +84,7 @@ net::Task<PendingTasks> list(const TaskDeps& deps, api::Upkeep::Tasks request) {
   std::vector<net::Task<OfShard>> questions;
   const auto& shards = deps.metadata->shards();
   for (std::uint32_t i = 0; i < shards.count(); ++i) questions.push_back(tasks_of(deps.metadata, shards.at(i), limit));
-  auto answers = co_await net::parallel(std::move(questions), kShardsAtOnce);
+  auto answers = co_await net::parallel(std::move(questions), kListedShardsAtOnce);
   std::vector<Shown> all;
   PendingTasks out;
   for (auto& answer : answers) {
@@ -105,7 +105,7 @@ net::Task<void> show_repair(const TaskDeps& deps, http::Exchange& exchange) {
   co_return co_await api::reply_json(exchange, status);
 }
 
-net::Task<void> start_repair(const TaskDeps& deps, http::Exchange& exchange, api::Repair::Backends request) {
+net::Task<void> start_backend_repair(const TaskDeps& deps, http::Exchange& exchange, api::Repair::Backends request) {
   if (!deps.repair->has_backends()) co_return fail(Code::kNotFound, "no backend is configured\n");
   const std::string flag = request.dry_run.value_or("0");
   bool dry_run = flag == "1";
@@ -121,7 +121,7 @@ void add_task_routes(http::Router& router, TaskDeps deps) {
   const api::Binder serve(router, std::move(deps));
   serve(api::kUpkeep.tasks, list);
   serve(api::kRepair.backends, show_repair);
-  serve(api::kRepair.start_backends, start_repair);
+  serve(api::kRepair.start_backends, start_backend_repair);
 }
 
 }  // namespace kraken::admin

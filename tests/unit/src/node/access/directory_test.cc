@@ -12,16 +12,16 @@ namespace {
 
 using ::testing::ElementsAre;
 
-const std::string kHash = "$2b$04$" + std::string(53, 'a');
+const std::string kAnyHash = "$2b$04$" + std::string(53, 'a');
 
 TEST(Directory, ReadsWhatItNamed) {
   const std::string rule = policy::rule_row({{"team-a/**"}, {"group:team-a"}, {"pull", "push"}}).value();
   const Directory found =
-      Directory::of(policy::test::snapshot_of({{policy::user_row("alice").value(), kHash},
+      Directory::of(policy::test::snapshot_of({{policy::user_row("alice").value(), kAnyHash},
                                                {policy::member_row("team-a", "user:alice").value(), ""},
                                                {policy::member_row("team-b", "user:alice").value(), ""},
                                                {rule, policy::text_of({"pull", "push"})}}));
-  EXPECT_EQ(found.users().hash_of("alice"), kHash);
+  EXPECT_EQ(found.users().hash_of("alice"), kAnyHash);
   EXPECT_THAT(found.groups().at("user:alice"), ElementsAre("group:team-a", "group:team-b"));
   EXPECT_THAT(found.rules(), ElementsAre(config::AccessRule{{"team-a/**"}, {"group:team-a"}, {"pull", "push"}}));
   EXPECT_FALSE(found.has_only_rules());
@@ -30,7 +30,7 @@ TEST(Directory, ReadsWhatItNamed) {
 
 TEST(Directory, LeavesOutWhatItCannotRead) {
   const Directory found = Directory::of(policy::test::snapshot_of({{"access/user/alice", "geheim"},
-                                                                   {"access/user/bob", kHash},
+                                                                   {"access/user/bob", kAnyHash},
                                                                    {"access/group/users user:bob", ""},
                                                                    {"access/rule/user:bob **", "fly"},
                                                                    {"access/rule/user:bob", "pull"},

@@ -13,12 +13,12 @@ namespace {
 using testing::HasSubstr;
 using testing::Not;
 
-NodeStatus node(const char* label) {
+NodeStatus healthy_node(const char* label) {
   return {.label = label, .uptime_s = 60, .up = true, .ready = true, .ring = {.epoch = 3, .settled = true}};
 }
 
 struct State {
-  std::vector<NodeStatus> nodes = {node("a"), node("b"), node("c")};
+  std::vector<NodeStatus> nodes = {healthy_node("a"), healthy_node("b"), healthy_node("c")};
   std::vector<ShardStatus> shards = {{.shard = 0, .leader = "a"}, {.shard = 1, .leader = "b"}};
   RepairStatus repair = {{}, 128, 128};
   std::size_t max_replica = 2;
@@ -52,7 +52,7 @@ TEST(Outlook, ANodeThatIsDownOrLagsIsNamed) {
   state.nodes[1] = {.label = "b"};
   state.shards[0].lacks = Strings{"b"};
   expect(state, false, false, "yet: b is unreachable");
-  state.nodes[1] = node("b");
+  state.nodes[1] = healthy_node("b");
   expect(state, false, false, "b has not caught up");
   state.shards[0].lacks = Strings{"b (gone)"};
   expect(state, false, false, "1 shards need a voter to replace b (gone)");
@@ -125,9 +125,9 @@ TEST(Outlook, ANodeThatWaitsToBeTakenInHoldsNobody) {
 
 TEST(Outlook, FewNodesSayWhatARestartCosts) {
   State state;
-  state.nodes = {node("a"), node("b")};
+  state.nodes = {healthy_node("a"), healthy_node("b")};
   expect(state, true, true, "writes pause while it is down");
-  state.nodes = {node("a")};
+  state.nodes = {healthy_node("a")};
   expect(state, true, false, "its disk holds the only copy");
 }
 
@@ -173,7 +173,7 @@ TEST(Promise, IsTrueNow) {
   state.nodes[1] = {.label = "b"};
   EXPECT_EQ("3 nodes, 3 voters per shard: no other node may go down now (b is unreachable); 2 replicas per blob",
             state.words());
-  state.nodes = {node("a")};
+  state.nodes = {healthy_node("a")};
   EXPECT_EQ(promise(1, 2), state.words());
 }
 
@@ -185,7 +185,7 @@ TEST(Promise, WaitsForThoseThatHaveNotCaughtUp) {
   EXPECT_THAT(state.words(), HasSubstr("any one node may be down as soon as all have caught up (b has not caught up)"));
   state.max_replica = 1;
   EXPECT_THAT(state.words(), HasSubstr("no other node may go down now"));
-  state.nodes = {node("a"), node("b")};
+  state.nodes = {healthy_node("a"), healthy_node("b")};
   EXPECT_THAT(state.words(), HasSubstr("no write availability if either is down"));
   state.nodes[0].ready = false;
   EXPECT_THAT(state.words(), HasSubstr("no other node may go down now"));

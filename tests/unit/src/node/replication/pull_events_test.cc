@@ -19,7 +19,7 @@ using namespace std::chrono_literals;
 
 Sender own_address() { return sender_of({}, "10.0.0.1", 15000, false); }
 
-policy::Latest<Endpoints> endpoints_of(std::vector<config::NotifiedEndpoint> settings) {
+policy::Latest<Endpoints> latest_endpoints(std::vector<config::NotifiedEndpoint> settings) {
   config::NodeConfig node;
   node.notifications.endpoints = std::move(settings);
   return policy::fixed(Endpoints::from(policy::test::snapshot_of({}, node)));
@@ -115,7 +115,7 @@ TEST_F(PullEventsTest, EachEndpointHearsWhatItWants) {
   auto some = endpoint("some");
   some.repositories = {"team/**"};
   some.ignored_media_types = {"index"};
-  const auto endpoints = endpoints_of({none, ignores, some, endpoint("all")});
+  const auto endpoints = latest_endpoints({none, ignores, some, endpoint("all")});
   net::Workers workers;
   PullEvents events({.sender = own_address, .interval = 20ms}, endpoints, http_.client(), workers, http_.loops().at(0));
   workers.start();
@@ -146,7 +146,7 @@ TEST_F(PullEventsTest, EachEndpointHearsWhatItWants) {
 TEST_F(PullEventsTest, OneThatHangsDelaysNoPullAndHearsOfAsManyAsFit) {
   auto hangs = endpoint("hangs");
   hangs.timeout = 1s;
-  const auto endpoints = endpoints_of({hangs});
+  const auto endpoints = latest_endpoints({hangs});
   net::Workers workers;
   PullEvents events({.sender = own_address, .interval = 5ms, .retry = 5ms, .together_max = 40, .waiting_max = 100},
                     endpoints, http_.client(), workers, http_.loops().at(0));

@@ -7,14 +7,14 @@
 namespace kraken::tracker::test {
 namespace {
 
-PeerInfo holder(std::uint8_t number) {
+PeerInfo numbered_holder(std::uint8_t number) {
   PeerId::Raw raw{};
   raw[0] = number;
   return {PeerId(raw), "10.0.0.1", number, true, true};
 }
 
 TEST(HandoutForOurs, AFleetIsSpreadOverAllHoldersAndAFewAgentsGetThemAll) {
-  const std::vector<PeerInfo> holders{holder(1), holder(2), holder(3)};
+  const std::vector<PeerInfo> holders{numbered_holder(1), numbered_holder(2), numbered_holder(3)};
   std::map<std::uint16_t, int> sent_to;
   for (std::size_t before = 0; before < 364; ++before) {
     Handout handout;

@@ -7,7 +7,7 @@ namespace kraken::registry::test {
 namespace {
 
 const std::string kContent = "the whole blob";
-const char* const kManifest =
+const char* const kSha512Manifest =
     R"({"schemaVersion":2,"mediaType":"application/vnd.oci.image.manifest.v1+json",)"
     R"("config":{"mediaType":"application/vnd.oci.image.config.v1+json","size":2,)"
     R"("digest":"sha256:44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a"},"layers":[]})";
@@ -86,22 +86,22 @@ TEST_F(Sha512Names, AreMountedOrUploaded) {
 }
 
 TEST_F(Sha512Names, AManifestIsPutByThem) {
-  const auto name = DigestName::sha512_of(kManifest);
-  const auto reply = http_->put(manifests + name.str() + "?tag=v1", kManifest);
+  const auto name = DigestName::sha512_of(kSha512Manifest);
+  const auto reply = http_->put(manifests + name.str() + "?tag=v1", kSha512Manifest);
   EXPECT_EQ(reply.status, 201);
   EXPECT_EQ(reply.header("Location"), manifests + name.str());
   EXPECT_EQ(reply.header("Docker-Content-Digest"), name.str());
   ASSERT_TRUE(manifests_.last_put);
-  EXPECT_EQ(manifests_.last_put->digest, Digest::of(kManifest));
+  EXPECT_EQ(manifests_.last_put->digest, Digest::of(kSha512Manifest));
   EXPECT_EQ(manifests_.last_put->pushed_as, name);
-  EXPECT_EQ(http_->put(manifests + DigestName::sha512_of("x").str(), kManifest).status, 400);
-  EXPECT_EQ(http_->put(manifests + Digest::of(kManifest).str(), kManifest).status, 201);
+  EXPECT_EQ(http_->put(manifests + DigestName::sha512_of("x").str(), kSha512Manifest).status, 400);
+  EXPECT_EQ(http_->put(manifests + Digest::of(kSha512Manifest).str(), kSha512Manifest).status, 201);
   EXPECT_FALSE(manifests_.last_put->pushed_as);
 }
 
 TEST_F(Sha512Names, ATagAnswersWithTheNameItWasPushedWith) {
-  const auto name = DigestName::sha512_of(kManifest);
-  ManifestContent content{Digest::of(kManifest), std::string(media_type::kOciManifest), kManifest};
+  const auto name = DigestName::sha512_of(kSha512Manifest);
+  ManifestContent content{Digest::of(kSha512Manifest), std::string(media_type::kOciManifest), kSha512Manifest};
   aliases_.known.emplace(name, content.digest);
   manifests_.contents[content.digest.str()] = content;
   content.pushed_as = name;

@@ -7,8 +7,6 @@
 namespace kraken::metadata::state::test {
 namespace {
 
-const Digest kBlob = digest(1);
-const Digest kManifest = digest(2);
 const Digest kOther = digest(3);
 
 void image(World& world) {

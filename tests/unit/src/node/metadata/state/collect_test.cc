@@ -8,8 +8,7 @@ namespace kraken::metadata::state::test {
 namespace {
 
 const Digest kLayer = digest(1);
-const Digest kManifest = digest(2);
-const Digest kOther = digest(3);
+const Digest kOtherDigest = digest(3);
 
 /// One shard whose tasks are run as its leader runs them.
 class Collection : public testing::Test {
@@ -86,8 +85,8 @@ TEST_F(Collection, ADeletedImageGoesAfterHoldAndGrace) {
 
 TEST_F(Collection, ALayerOfAnotherImageStays) {
   push_image();
-  world.push_blob(kOther, {1, 2});
-  world.push_manifest(kOther, {kLayer});
+  world.push_blob(kOtherDigest, {1, 2});
+  world.push_manifest(kOtherDigest, {kLayer});
   for (int day = 0; day < 3; ++day) pass(kHold);
   ASSERT_TRUE(world.apply(DeleteManifest{repository(), kManifest, false, false}).done());
   for (int day = 0; day < 5; ++day) pass(kHold);
@@ -176,7 +175,7 @@ class CollectionOfUnwatched : public Collection {
   CollectionOfUnwatched() {
     world.collects = false;
     push_image();
-    world.push_blob(kOther, {1, 2});
+    world.push_blob(kOtherDigest, {1, 2});
     world.now += kPushIdLimit;
     run_due();
   }
@@ -194,24 +193,24 @@ TEST_F(CollectionOfUnwatched, AnImageFromBeforeKeepsItsBytesWhenItIsDeletedOrPus
 
 TEST_F(CollectionOfUnwatched, WhatWasThereBeforeStaysUntilSomebodySearchesForIt) {
   for (int day = 0; day < 5; ++day) pass(kHold);
-  ASSERT_EQ(state_of(kOther), BlobState::kLive);
+  ASSERT_EQ(state_of(kOtherDigest), BlobState::kLive);
   EXPECT_TRUE(unneeded(true).empty());
   const auto found = unneeded(false);
   ASSERT_EQ(found.size(), 1u);
-  EXPECT_EQ(found[0].digest, kOther);
+  EXPECT_EQ(found[0].digest, kOtherDigest);
   EXPECT_EQ(found[0].size, 8u);
 
   // Whatever the list says, rows decide.
-  EXPECT_EQ(world.apply(Enlist{{kLayer, kManifest, kOther, digest(9)}, kHold, {WalkStage::kBlobs, {}, kOther}}).removed,
+  EXPECT_EQ(world.apply(Enlist{{kLayer, kManifest, kOtherDigest, digest(9)}, kHold, {WalkStage::kBlobs, {}, kOtherDigest}}).removed,
             1u);
-  EXPECT_EQ(world.apply(Enlist{{kOther}, kHold, {WalkStage::kDone, {}, {}}}).removed, 0u);
+  EXPECT_EQ(world.apply(Enlist{{kOtherDigest}, kHold, {WalkStage::kDone, {}, {}}}).removed, 0u);
   EXPECT_TRUE(unneeded(false).empty());
   pass(kHold - 1s);
-  EXPECT_EQ(state_of(kOther), BlobState::kLive);
+  EXPECT_EQ(state_of(kOtherDigest), BlobState::kLive);
   pass(1s);
-  EXPECT_EQ(state_of(kOther), BlobState::kCondemned);
+  EXPECT_EQ(state_of(kOtherDigest), BlobState::kCondemned);
   pass(kGrace);
-  EXPECT_EQ(state_of(kOther), std::nullopt);
+  EXPECT_EQ(state_of(kOtherDigest), std::nullopt);
   EXPECT_EQ(state_of(kLayer), BlobState::kLive);
 }
 
@@ -237,12 +236,12 @@ TEST_F(CollectionOfUnwatched, AWalkNeverGoesBack) {
 }
 
 TEST_F(CollectionOfUnwatched, ArriveAndRemoveRefPlanNoCollection) {
-  world.arrive(kOther, world.push());
+  world.arrive(kOtherDigest, world.push());
   const PushId push = world.push();
-  world.add_ref(kOther, kManifest, push);
-  world.apply(RemoveRef{kOther, {repository(), kManifest, push}});
+  world.add_ref(kOtherDigest, kManifest, push);
+  world.apply(RemoveRef{kOtherDigest, {repository(), kManifest, push}});
   EXPECT_TRUE(world.tasks(TaskKind::kCollect).empty());
-  EXPECT_FALSE(world.ask(GetNeeds{kOther}).collection);
+  EXPECT_FALSE(world.ask(GetNeeds{kOtherDigest}).collection);
 }
 
 TEST_F(Collection, PagesOfAListAreTheWhole) {

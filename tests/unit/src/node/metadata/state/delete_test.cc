@@ -8,9 +8,7 @@
 namespace kraken::metadata::state::test {
 namespace {
 
-const Digest kBlob = digest(1);
-const Digest kManifest = digest(2);
-const Repository kOther = repository("other/app");
+const Repository kSecondRepository = repository("other/app");
 
 std::optional<BlobRow> seen_in(const World& world, const Repository& in) { return world.ask(GetBlobIn{kBlob, in}).row; }
 
@@ -27,9 +25,9 @@ TEST(DeleteIn, IsSeenByThatRepositoryAlone) {
   world.push_blob(kBlob, {1, 2});
   ASSERT_TRUE(erase(world).done());
   EXPECT_FALSE(seen_in(world, repository()));
-  EXPECT_TRUE(seen_in(world, kOther));
+  EXPECT_TRUE(seen_in(world, kSecondRepository));
   EXPECT_EQ(erase(world).refusal, Refusal::kNoRecord);
-  EXPECT_TRUE(erase(world, kOther).done());
+  EXPECT_TRUE(erase(world, kSecondRepository).done());
 }
 
 TEST(DeleteIn, OfWhatIsNotThereOrStillArrivesIsRefused) {
@@ -48,7 +46,7 @@ TEST(DeleteIn, WhileAManifestOfTheRepositoryNeedsItIsRefusedAndNamesTheManifest)
   EXPECT_EQ(refused.refusal, Refusal::kReferenced);
   EXPECT_EQ(refused.detail, kManifest.str());
   EXPECT_TRUE(seen_in(world, repository()));
-  EXPECT_TRUE(erase(world, kOther).done());
+  EXPECT_TRUE(erase(world, kSecondRepository).done());
   EXPECT_EQ(world.blob(kBlob)->state, BlobState::kLive);
   EXPECT_TRUE(world.tasks(TaskKind::kCollect).empty());
 }
@@ -80,11 +78,11 @@ TEST(DeleteIn, GoesOnWhenTheLastReferenceOfOthersGoes) {
   World world;
   const PushId mark = world.push_blob(kBlob, {1, 2});
   const PushId push = world.push();
-  ASSERT_TRUE(world.add_ref(kBlob, kManifest, push, kOther).done());
+  ASSERT_TRUE(world.add_ref(kBlob, kManifest, push, kSecondRepository).done());
   world.end_mark(kBlob, mark);
   ASSERT_TRUE(erase(world).done());
   ASSERT_TRUE(world.tasks(TaskKind::kCollect).empty());
-  world.apply(RemoveRef{kBlob, {kOther, kManifest, push}});
+  world.apply(RemoveRef{kBlob, {kSecondRepository, kManifest, push}});
   ASSERT_EQ(world.tasks(TaskKind::kCollect).size(), 1u);
   collect(world);
   EXPECT_EQ(world.blob(kBlob)->state, BlobState::kCondemned);
@@ -113,9 +111,9 @@ TEST(DeleteIn, EndsWithWhateverBringsTheBlobIntoTheRepository) {
 
 TEST(Mount, OfWhatIsNotThereIsRefused) {
   World world;
-  EXPECT_EQ(world.apply(Mount{kBlob, kOther}).refusal, Refusal::kNoRecord);
+  EXPECT_EQ(world.apply(Mount{kBlob, kSecondRepository}).refusal, Refusal::kNoRecord);
   world.arrive(kBlob, world.push());
-  EXPECT_EQ(world.apply(Mount{kBlob, kOther}).refusal, Refusal::kWrongState);
+  EXPECT_EQ(world.apply(Mount{kBlob, kSecondRepository}).refusal, Refusal::kWrongState);
 }
 
 TEST(Collect, OfATaskThatMovedOrIsAnotherDoesNothing) {

@@ -13,7 +13,7 @@ namespace {
 
 constexpr ShardId kShard{0x0102};
 const Digest kDigest = Digest::parse("sha256:" + std::string(62, 'a') + "01").value();
-const Digest kManifest = Digest::parse("sha256:" + std::string(62, 'b') + "02").value();
+const Digest kManifestInKey = Digest::parse("sha256:" + std::string(62, 'b') + "02").value();
 const PushId kPush{Duration(0x1122334455667788), 0x99aabbccddeeff00};
 const std::string kDigestHex = std::string(62, 'a') + "01";
 const std::string kManifestHex = std::string(62, 'b') + "02";
@@ -24,12 +24,12 @@ TEST(Keys, HaveTheseBytes) {
   const Repository app = repository();
   const TagName v1 = tag();
   EXPECT_EQ(to_hex(kTags.key(kShard, {app, v1})), "010201" + kAppHex + "00" + "7631");
-  EXPECT_EQ(to_hex(kTagsByManifest.key(kShard, {app, kManifest, v1})),
+  EXPECT_EQ(to_hex(kTagsByManifest.key(kShard, {app, kManifestInKey, v1})),
             "010202" + kAppHex + "00" + kManifestHex + "7631");
   EXPECT_EQ(to_hex(kTagVersions.key(kShard, {app, v1})), "010203" + kAppHex + "00" + "7631");
   EXPECT_EQ(to_hex(kTagPulls.key(kShard, {app, v1})), "010206" + kAppHex + "00" + "7631");
   EXPECT_EQ(to_hex(kSettings.key(kSystemShard, {"a"})), "00000761");
-  EXPECT_EQ(to_hex(kManifests.key(kShard, {app, kManifest})), "010201" + kAppHex + "00" + kManifestHex);
+  EXPECT_EQ(to_hex(kManifests.key(kShard, {app, kManifestInKey})), "010201" + kAppHex + "00" + kManifestHex);
   EXPECT_EQ(to_hex(kBlobs.key(kShard, {kDigest})), "010201" + kDigestHex);
   EXPECT_EQ(to_hex(kMarks.key(kShard, {kDigest, kPush})), "010202" + kDigestHex + kPushHex);
   EXPECT_EQ(to_hex(kGone.key(kShard, {kDigest, app})), "010203" + kDigestHex + kAppHex + "00");
@@ -39,7 +39,7 @@ TEST(Keys, HaveTheseBytes) {
   EXPECT_EQ(to_hex(kListings.key(kShard, {app, kDigest, kDigest})), "010203" + kAppHex + "00" + kDigestHex + kDigestHex);
   EXPECT_EQ(to_hex(kMetainfos.key(kShard, {kDigest})), "010201" + kDigestHex);
   EXPECT_EQ(to_hex(kAliases.key(kShard, {kDigest})), "010202" + kDigestHex);
-  EXPECT_EQ(to_hex(kRefs.key(kShard, {kDigest, app, kManifest, kPush})),
+  EXPECT_EQ(to_hex(kRefs.key(kShard, {kDigest, app, kManifestInKey, kPush})),
             "010201" + kDigestHex + kAppHex + "00" + kManifestHex + kPushHex);
   EXPECT_EQ(to_hex(kTasks.key(kShard, {TaskKey{Duration(1), 2, 3}})),
             "010201"
@@ -61,24 +61,24 @@ TEST(Keys, AreTakenApartAgain) {
     EXPECT_TRUE(table.parse(table.key(kShard, key)) == typename T::Parts(key.parts)) << table.name;
   };
   expect_same(kTags, {repository(), tag()});
-  expect_same(kTagsByManifest, {repository(), kManifest, tag()});
+  expect_same(kTagsByManifest, {repository(), kManifestInKey, tag()});
   expect_same(kTagHistory, {repository(), tag(), 0});
-  expect_same(kManifests, {repository(), kManifest});
+  expect_same(kManifests, {repository(), kManifestInKey});
   expect_same(kBlobs, {kDigest});
   expect_same(kAliases, {kDigest});
   expect_same(kMarks, {kDigest, kPush});
   expect_same(kMembers, {kDigest, Repository()});
-  expect_same(kRefs, {kDigest, repository(), kManifest, kPush});
+  expect_same(kRefs, {kDigest, repository(), kManifestInKey, kPush});
   expect_same(kTasks, {TaskKey{Duration(7), 8, 9}});
 }
 
 TEST(Keys, CutShortOrTooLongAreNone) {
   const std::vector<std::string> all{kTags.key(kShard, {repository(), tag()}),
-                                     kTagsByManifest.key(kShard, {repository(), kManifest, tag()}),
-                                     kManifests.key(kShard, {repository(), kManifest}),
+                                     kTagsByManifest.key(kShard, {repository(), kManifestInKey, tag()}),
+                                     kManifests.key(kShard, {repository(), kManifestInKey}),
                                      kBlobs.key(kShard, {kDigest}),
                                      kMarks.key(kShard, {kDigest, kPush}),
-                                     kRefs.key(kShard, {kDigest, repository(), kManifest, kPush}),
+                                     kRefs.key(kShard, {kDigest, repository(), kManifestInKey, kPush}),
                                      kTasks.key(kShard, {TaskKey{Duration(1), 2, 3}})};
   const auto any = [](std::string_view key) {
     return kManifests.parse(key) || kBlobs.parse(key) || kMarks.parse(key) || kRefs.parse(key) ||
@@ -95,7 +95,7 @@ TEST(Keys, CutShortOrTooLongAreNone) {
 TEST(Keys, AllBeginWithTheirShard) {
   const auto begins = [](const std::string& key) { return key.starts_with("\x01\x02"); };
   EXPECT_TRUE(begins(kTags.key(kShard, {repository(), tag()})) &&
-              begins(kManifests.key(kShard, {repository(), kManifest})) && begins(kBlobs.key(kShard, {kDigest})) &&
+              begins(kManifests.key(kShard, {repository(), kManifestInKey})) && begins(kBlobs.key(kShard, {kDigest})) &&
               begins(kTasks.key(kShard, {TaskKey{}})) && begins(kPeerSweep.key(kShard, {})));
 }
 
@@ -172,7 +172,7 @@ TEST(Shards, AreTheTopBitsPlusOne) {
   EXPECT_EQ(shards.of(Digest::parse("sha256:0200" + std::string(60, '0')).value()), ShardId(2));
   EXPECT_EQ(shards.of(repository()), shards.of(Digest::of("library/app")));
   for (const std::uint32_t bad : {0u, 3u, 8192u}) EXPECT_FALSE(Shards::make(bad));
-  EXPECT_EQ(Shards::make(1)->of(kManifest), ShardId(1));
+  EXPECT_EQ(Shards::make(1)->of(kManifestInKey), ShardId(1));
 }
 
 }  // namespace

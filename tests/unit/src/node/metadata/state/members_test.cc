@@ -12,9 +12,7 @@ namespace {
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-const Digest kBlob = digest(1);
-const Digest kManifest = digest(2);
-const Repository kOther = repository("other/app");
+const Repository kOtherRepository = repository("other/app");
 const Repository kThird = repository("third/app");
 
 bool has(const World& world, const Repository& in) { return world.ask(GetBlobIn{kBlob, in, true}).row.has_value(); }
@@ -28,24 +26,24 @@ TEST(Members, AreThoseThatPushedMountedOrNamedIt) {
   world.collects = true;
   world.push_blob(kBlob, {1, 2});
   EXPECT_TRUE(has(world, repository()));
-  EXPECT_FALSE(has(world, kOther));
-  EXPECT_TRUE(world.ask(GetBlobIn{kBlob, kOther, false}).row) << "without rights per repository all is shared";
+  EXPECT_FALSE(has(world, kOtherRepository));
+  EXPECT_TRUE(world.ask(GetBlobIn{kBlob, kOtherRepository, false}).row) << "without rights per repository all is shared";
 
-  ASSERT_TRUE(world.apply(Mount{kBlob, kOther}).done());
+  ASSERT_TRUE(world.apply(Mount{kBlob, kOtherRepository}).done());
   ASSERT_TRUE(world.add_ref(kBlob, kManifest, world.push(), kThird).done());
-  EXPECT_TRUE(has(world, kOther));
+  EXPECT_TRUE(has(world, kOtherRepository));
   EXPECT_TRUE(has(world, kThird));
-  EXPECT_THAT(world.ask(GetMembers{kBlob}).repositories, ElementsAre(repository(), kOther, kThird));
+  EXPECT_THAT(world.ask(GetMembers{kBlob}).repositories, ElementsAre(repository(), kOtherRepository, kThird));
 }
 
 TEST(Members, NobodyBecomesOneByAManifestThatNamesAForeignBlob) {
   World world;
   world.collects = true;
   world.push_blob(kBlob, {1, 2});
-  const Outcome refused = refer(world, kOther);
+  const Outcome refused = refer(world, kOtherRepository);
   EXPECT_EQ(refused.refusal, Refusal::kNoRecord);
   EXPECT_EQ(world.operations, 0U);
-  EXPECT_FALSE(has(world, kOther));
+  EXPECT_FALSE(has(world, kOtherRepository));
   EXPECT_TRUE(refer(world, repository()).done());
 }
 
@@ -53,8 +51,8 @@ TEST(Members, NorByDeletingIt) {
   World world;
   world.collects = true;
   world.push_blob(kBlob, {1, 2});
-  EXPECT_EQ(world.apply(DeleteIn{kBlob, kOther, kGrace, true}).refusal, Refusal::kNoRecord);
-  EXPECT_EQ(refer(world, kOther).refusal, Refusal::kNoRecord);
+  EXPECT_EQ(world.apply(DeleteIn{kBlob, kOtherRepository, kGrace, true}).refusal, Refusal::kNoRecord);
+  EXPECT_EQ(refer(world, kOtherRepository).refusal, Refusal::kNoRecord);
 }
 
 TEST(Members, WhoDeletedItReadsItNoMoreAndGoesOnWithAPushThatCountedOnIt) {
@@ -73,21 +71,21 @@ TEST(Members, StayWhenTheirLastManifestGoes) {
   world.collects = true;
   world.push_blob(kBlob, {1, 2});
   const PushId push = world.push();
-  ASSERT_TRUE(world.add_ref(kBlob, kManifest, push, kOther).done());
-  ASSERT_TRUE(world.apply(Unref{kBlob, {kOther, kManifest, push}, kHold}).done());
-  EXPECT_TRUE(refer(world, kOther).done()) << "it was told that the blob is there";
+  ASSERT_TRUE(world.add_ref(kBlob, kManifest, push, kOtherRepository).done());
+  ASSERT_TRUE(world.apply(Unref{kBlob, {kOtherRepository, kManifest, push}, kHold}).done());
+  EXPECT_TRUE(refer(world, kOtherRepository).done()) << "it was told that the blob is there";
 }
 
 TEST(Members, AreAllOfABlobWithoutACollectionRow) {
   World world;  // pushes with Arrive
   world.push_blob(kBlob, {1, 2});
-  EXPECT_TRUE(has(world, kOther));
+  EXPECT_TRUE(has(world, kOtherRepository));
   EXPECT_THAT(world.ask(GetMembers{kBlob}).repositories, IsEmpty());
   // Whatever is written about it later changes nothing for others.
   ASSERT_TRUE(world.apply(Enlist{{kBlob}, kHold, {}}).done());
-  EXPECT_TRUE(has(world, kOther));
-  ASSERT_TRUE(world.apply(DeleteIn{kBlob, kOther, kGrace, true}).done());
-  EXPECT_FALSE(has(world, kOther));
+  EXPECT_TRUE(has(world, kOtherRepository));
+  ASSERT_TRUE(world.apply(DeleteIn{kBlob, kOtherRepository, kGrace, true}).done());
+  EXPECT_FALSE(has(world, kOtherRepository));
   EXPECT_TRUE(has(world, kThird));
 }
 
@@ -95,14 +93,14 @@ TEST(Members, OfABlobWithoutACollectionRowAreKnownOnceTheWalkHasComeToBlobs) {
   World world;  // pushes with Arrive
   world.push_blob(kBlob, {1, 2});
   const PushId push = world.push();
-  ASSERT_TRUE(world.add_ref(kBlob, kManifest, push, kOther).done());
+  ASSERT_TRUE(world.add_ref(kBlob, kManifest, push, kOtherRepository).done());
   ASSERT_TRUE(world.apply(Enlist{{}, kHold, {.stage = WalkStage::kIndexed}}).done());
   EXPECT_TRUE(has(world, kThird));
   ASSERT_TRUE(world.apply(Enlist{{}, kHold, {.stage = WalkStage::kBlobs}}).done());
-  EXPECT_TRUE(has(world, kOther));
+  EXPECT_TRUE(has(world, kOtherRepository));
   EXPECT_FALSE(has(world, kThird));
-  ASSERT_TRUE(world.apply(Unref{kBlob, {kOther, kManifest, push}, kHold}).done());
-  EXPECT_TRUE(has(world, kOther));
+  ASSERT_TRUE(world.apply(Unref{kBlob, {kOtherRepository, kManifest, push}, kHold}).done());
+  EXPECT_TRUE(has(world, kOtherRepository));
   EXPECT_FALSE(has(world, kThird));
 }
 
@@ -111,19 +109,19 @@ TEST(Members, AreAllOfABlobThatCameUnderNoName) {
   world.collects = true;
   ASSERT_TRUE(world.apply(ArriveIn{{kBlob, world.push()}, {}}).done());
   world.push_blob(kBlob, {1, 2});
-  EXPECT_TRUE(has(world, kOther));
+  EXPECT_TRUE(has(world, kOtherRepository));
 }
 
 TEST(Members, GoWithTheBlob) {
   World world;
   world.collects = true;
   const PushId push = world.push();
-  ASSERT_TRUE(world.apply(ArriveIn{{kBlob, push}, kOther}).done());
+  ASSERT_TRUE(world.apply(ArriveIn{{kBlob, push}, kOtherRepository}).done());
   world.now += kMarkTime;
   ASSERT_TRUE(world.collect(kBlob).done());
   ASSERT_FALSE(world.blob(kBlob));
   world.push_blob(kBlob, {1, 2});
-  EXPECT_FALSE(has(world, kOther));
+  EXPECT_FALSE(has(world, kOtherRepository));
 }
 
 TEST(Members, ThatAreShownAreTheFirst) {

@@ -23,7 +23,7 @@ std::vector<std::string> names(const RepositoriesAnswer& answer) {
   return out;
 }
 
-using Names = std::vector<std::string>;
+using NameList = std::vector<std::string>;
 
 TEST(ListTags, PagesInByteOrder) {
   World world;
@@ -31,13 +31,13 @@ TEST(ListTags, PagesInByteOrder) {
   put(world, "app-b", "x");
   put(world, "app/b", "y");
   auto page = world.ask(ListTags{repository("app"), "", 2});
-  EXPECT_EQ(names(page), (Names{"latest", "v1"}));
+  EXPECT_EQ(names(page), (NameList{"latest", "v1"}));
   EXPECT_TRUE(page.more);
   page = world.ask(ListTags{repository("app"), "v1", 3});
-  EXPECT_EQ(names(page), (Names{"v1.0", "v10", "v2"}));
+  EXPECT_EQ(names(page), (NameList{"v1.0", "v10", "v2"}));
   EXPECT_FALSE(page.more);
   page = world.ask(ListTags{repository("app"), "v0 which is no tag", 1});
-  EXPECT_EQ(names(page), (Names{"v1"}));
+  EXPECT_EQ(names(page), (NameList{"v1"}));
   EXPECT_TRUE(world.ask(ListTags{repository("app"), "", 0}).more);
 }
 
@@ -58,12 +58,12 @@ TEST(ListRepositories, PagesInByteOrderAndLeavesOutTombstones) {
   world.apply(DeleteTag{repository("aa"), tag("v1"), {}, true});
   world.apply(DeleteTag{repository("b"), tag("v1"), {}, true});
   auto page = world.ask(ListRepositories{"", 3});
-  EXPECT_EQ(names(page), (Names{"a", "a-b", "a/b"}));
+  EXPECT_EQ(names(page), (NameList{"a", "a-b", "a/b"}));
   EXPECT_TRUE(page.more);
   page = world.ask(ListRepositories{"a/b", 3});
-  EXPECT_EQ(names(page), (Names{"b", "c"}));
+  EXPECT_EQ(names(page), (NameList{"b", "c"}));
   EXPECT_FALSE(page.more);
-  EXPECT_EQ(names(world.ask(ListRepositories{"aa", 1})), (Names{"b"}));
+  EXPECT_EQ(names(world.ask(ListRepositories{"aa", 1})), (NameList{"b"}));
 }
 
 TEST(ListBlobs, PagesInOrderOfDigest) {

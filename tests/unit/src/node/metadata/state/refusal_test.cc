@@ -9,9 +9,6 @@
 namespace kraken::metadata::state::test {
 namespace {
 
-const Digest kBlob = digest(1);
-const Digest kManifest = digest(2);
-
 struct Row {
   const char* name;
   Refusal refusal;
@@ -31,7 +28,7 @@ std::uint64_t condemned(World& world) {
   return world.blob(kBlob)->generation;
 }
 
-void image(World& world) {
+void push_image(World& world) {
   world.push_blob(kBlob, {1, 2});
   world.push_blob(kManifest, {1, 2});
   world.push_manifest(kManifest, {kBlob});
@@ -214,14 +211,14 @@ const std::vector<Row> kRows{
      [](World& w) -> Command { return w.put_command(kManifest, {kBlob}, {w.now + 1ns, 1}); }},
     {"PutManifestOnATagThatShouldNotExist", Refusal::kRevision,
      [](World& w) -> Command {
-       image(w);
+       push_image(w);
        PutManifest put = w.put_command(kManifest, {kBlob}, w.push());
        put.expect = Expectation::absent();
        return put;
      }},
     {"PutManifestOnAnotherRevision", Refusal::kRevision,
      [](World& w) -> Command {
-       image(w);
+       push_image(w);
        PutManifest put = w.put_command(kManifest, {kBlob}, w.push());
        put.expect = Expectation::at(1);
        return put;
@@ -241,7 +238,7 @@ const std::vector<Row> kRows{
     {"RetagOfAManifestThatIsNotThere", Refusal::kNoManifest, [](World&) -> Command { return retag(); }},
     {"RetagOfAManifestThatWasDeleted", Refusal::kNoManifest,
      [](World& w) -> Command {
-       image(w);
+       push_image(w);
        w.apply(DeleteManifest{repository(), kManifest, false, true});
        return retag();
      }},
@@ -254,14 +251,14 @@ const std::vector<Row> kRows{
      }},
     {"RetagOnAnotherRevision", Refusal::kRevision,
      [](World& w) -> Command {
-       image(w);
+       push_image(w);
        Retag command = retag();
        command.expect = Expectation::at(digest(9));
        return command;
      }},
     {"RetagWithoutATag", Refusal::kMalformed,
      [](World& w) -> Command {
-       image(w);
+       push_image(w);
        Retag command = retag();
        command.tags.clear();
        return command;
@@ -270,30 +267,30 @@ const std::vector<Row> kRows{
      [](World&) -> Command { return DeleteManifest{repository(), kManifest, false, false}; }},
     {"RetentionOfAManifestThatATagNames", Refusal::kTagged,
      [](World& w) -> Command {
-       image(w);
+       push_image(w);
        return DeleteManifest{repository(), kManifest, true, false};
      }},
     {"DeleteTagThatIsNotThere", Refusal::kNoTag,
      [](World&) -> Command { return DeleteTag{repository(), tag(), {}, false}; }},
     {"DeleteTagTwiceWhereATombstoneStands", Refusal::kNoTag,
      [](World& w) -> Command {
-       image(w);
+       push_image(w);
        w.apply(DeleteTag{repository(), tag(), {}, true});
        return DeleteTag{repository(), tag(), {}, true};
      }},
     {"DeleteTagOnAnotherRevision", Refusal::kRevision,
      [](World& w) -> Command {
-       image(w);
+       push_image(w);
        return DeleteTag{repository(), tag(), Expectation::at(1), false};
      }},
     {"ClearTombstoneOfALiveTag", Refusal::kNoTombstone,
      [](World& w) -> Command {
-       image(w);
+       push_image(w);
        return ClearTombstone{repository(), tag(), {}, w.index};
      }},
     {"ClearTombstoneOfALaterDelete", Refusal::kNoTombstone,
      [](World& w) -> Command {
-       image(w);
+       push_image(w);
        w.apply(DeleteTag{repository(), tag(), {}, true});
        return ClearTombstone{repository(), tag(), {}, w.index - 1};
      }},

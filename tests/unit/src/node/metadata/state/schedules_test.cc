@@ -12,9 +12,6 @@
 namespace kraken::metadata::state::test {
 namespace {
 
-const Digest kBlob = digest(1);
-const Digest kManifest = digest(2);
-
 /// Rules that the actors keep, not apply.
 struct Manners {
   bool rename_after_arrive = true;
@@ -388,16 +385,16 @@ std::string references_of_a_deleted_manifest(const Rules& rules, const Manners& 
   return world.ask(GetBlob{kBlob, false}).referenced ? "L1: a reference without a manifest stays for good" : "";
 }
 
-struct Row {
+struct Schedule {
   const char* name;
   Schedule schedule;
   std::vector<bool Rules::*> rules;  // switched off together: each alone may be covered by another
   std::vector<bool Manners::*> manners;
 };
 
-void PrintTo(const Row& row, std::ostream* out) { *out << row.name; }
+void PrintTo(const Schedule& row, std::ostream* out) { *out << row.name; }
 
-const std::vector<Row> kRows{
+const std::vector<Schedule> kSchedules{
     {"RenameBeforeArrive", rename_before_arrive, {}, {&Manners::rename_after_arrive}},
     {"ScrubWhileArriving", scrub_while_arriving, {}, {&Manners::scrub_waits_under_arriving}},
     {"LateCommitAfterItsMark", late_commit_after_its_mark, {&Rules::commit_needs_mark}, {}},
@@ -429,7 +426,7 @@ const std::vector<Row> kRows{
     {"ReferencesOfADeletedManifest", references_of_a_deleted_manifest, {&Rules::delete_adds_remove_tasks}, {}},
 };
 
-class Trace : public testing::TestWithParam<Row> {};
+class Trace : public testing::TestWithParam<Schedule> {};
 
 TEST_P(Trace, EndsWellWithAllRules) { EXPECT_EQ(GetParam().schedule({}, {}), ""); }
 
@@ -443,7 +440,7 @@ TEST_P(Trace, IsNoticedWithItsRuleSwitchedOff) {
   RecordProperty("broken", broken);
 }
 
-INSTANTIATE_TEST_SUITE_P(Lifecycle, Trace, testing::ValuesIn(kRows),
+INSTANTIATE_TEST_SUITE_P(Lifecycle, Trace, testing::ValuesIn(kSchedules),
                          [](const auto& row) { return std::string(row.param.name); });
 
 }  // namespace

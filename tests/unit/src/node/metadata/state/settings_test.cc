@@ -7,13 +7,13 @@
 namespace kraken::metadata::state::test {
 namespace {
 
-struct Heard final : Observer {
+struct HeardSettings final : Observer {
   void settings_changed(const std::vector<std::string>&) override { ++times; }
   int times = 0;
 };
 
 TEST(Settings, AreWrittenComparedAndRemoved) {
-  Heard heard;
+  HeardSettings heard;
   World world({}, &heard);
   world.shard = kSystemShard;
   const std::uint64_t first = world.apply(PutSetting{"user/alice", "one", 0}).index;

@@ -18,6 +18,7 @@ using kraken::metadata::test::MapView;
 using namespace std::chrono_literals;
 
 inline Digest digest(int i) { return Digest::of("blob " + std::to_string(i)); }
+inline const Digest kBlob = digest(1), kManifest = digest(2);
 inline Repository repository(std::string_view name = "library/app") { return Repository::parse(name).value(); }
 inline TagName tag(std::string_view name = "v1") { return TagName::parse(name).value(); }
 inline StoreId store(int i) {
