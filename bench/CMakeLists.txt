@@ -6,8 +6,7 @@ endforeach()
 kraken_executable(floor SOURCES floor.cc DEPS kraken_src_core CLI11::CLI11 OpenSSL::SSL)
 kraken_executable(fill_repository SOURCES fill_repository.cc
   DEPS kraken_src_node_metadata_state kraken_src_core kraken_storage_blob kraken_storage_kv_memory kraken_storage_kv_rocksdb CLI11::CLI11)
-kraken_executable(fill_cache SOURCES fill_cache.cc DEPS kraken_src_node_metadata_state kraken_storage_kv_rocksdb CLI11::CLI11)
-kraken_optimize(fill_cache)
+kraken_executable(fill_cache HOT SOURCES fill_cache.cc DEPS kraken_src_node_metadata_state kraken_storage_kv_rocksdb CLI11::CLI11)
 add_custom_target(bench_programs DEPENDS fill_cache floor http_rate http_probe blob_push blob_pull blob_hash fill_repository)
 
 # etcd is spoken to through gRPC, which scripts/bench installs and nothing else needs.

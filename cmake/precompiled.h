@@ -1,4 +1,4 @@
-// What nearly every file includes, compiled once in each build (cmake/precompiled.cmake). Files include what they use all the same.
+// What nearly every file includes, compiled once in each build. Files include what they use all the same.
 #pragma once
 
 #include <algorithm>
@@ -12,7 +12,6 @@
 #include <expected>
 #include <filesystem>
 #include <functional>
-#include <future>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -29,25 +28,37 @@
 #include <variant>
 #include <vector>
 
-#include <fmt/format.h>
-#include <nlohmann/json.hpp>
-
-#ifdef BOOST_ASIO_SEPARATE_COMPILATION  // for what links Asio
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/basic_waitable_timer.hpp>
-#include <boost/asio/bind_cancellation_slot.hpp>
-#include <boost/asio/cancellation_signal.hpp>
-#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
-#endif
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
 
-#include "cmake/precompiled_templates.h"
-
+// Editing one of these recompiles everything, so the dev preset leaves them out.
 #ifdef KRAKEN_PRECOMPILE_PROJECT
-#include "cmake/precompiled_project.h"
+#include "config/config.h"
+#include "http/client.h"
+#include "http/errors.h"
+#include "http/router.h"
+#include "http/url.h"
+#include "src/base/codec.h"
+#include "src/base/file.h"
+#include "src/base/log.h"
+#include "src/base/metrics.h"
+#include "src/base/ttl_cache.h"
+#include "src/core/manifest.h"
+#include "src/core/ring/current.h"
+#include "src/core/torrent_info.h"
+#include "src/net/deadline.h"
+#include "src/net/event.h"
+#include "src/net/file_pool.h"
+#include "src/net/loop.h"
+#include "src/net/parallel.h"
+#include "src/net/scope.h"
 #endif

@@ -14,11 +14,11 @@ set(engine links.cc
   engine/engine.cc engine/startup.cc engine/status.cc)
 
 # The fuzzers link this alone (tests/fuzz).
-kraken_library(kraken_consensus_group_formats
+kraken_library(kraken_consensus_group_formats HOT
   SOURCES ${formats} runtime/snapshot_files.cc
   DEPS kraken_consensus_raft kraken_storage_kv kraken_src_core kraken_src_base PkgConfig::xxhash)
 
-kraken_library(kraken_consensus_group
+kraken_library(kraken_consensus_group HOT
   SOURCES ${engine} node.cc recovery.cc runtime/runtime.cc runtime/snapshots.cc runtime/threads.cc runtime/tls_links.cc runtime/transport.cc
   DEPS kraken_consensus_group_formats kraken_src_net)
 

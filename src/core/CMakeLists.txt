@@ -1,9 +1,6 @@
 # Unoptimised vector intrinsics hash a few megabytes per second under a sanitizer.
-kraken_library(kraken_src_core_lanes SOURCES sha256_lanes.cc DEPS kraken_src_base)
-if(KRAKEN_SANITIZE)
-  kraken_optimize(kraken_src_core_lanes ALWAYS)
-endif()
+kraken_library(kraken_src_core_lanes TIGHT SOURCES sha256_lanes.cc DEPS kraken_src_base)
 
-kraken_directory(EXCEPT sha256_lanes.cc DEPS kraken_src_core_lanes kraken_src_base OpenSSL::Crypto ZLIB::ZLIB PkgConfig::libisal PkgConfig::murmurhash)
+kraken_directory(HOT EXCEPT sha256_lanes.cc DEPS kraken_src_core_lanes kraken_src_base OpenSSL::Crypto ZLIB::ZLIB PkgConfig::libisal PkgConfig::murmurhash)
 # OpenSSL's newer interface hides the state of a hash (midstates.cc), and allocates for each (Digest::of).
 target_compile_definitions(kraken_src_core PRIVATE OPENSSL_SUPPRESS_DEPRECATED)

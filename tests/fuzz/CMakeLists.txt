@@ -1,15 +1,17 @@
 # The preset `fuzz`: everything is compiled with the fuzzer's coverage and the sanitizers, and the fuzzers are linked.
-option(KRAKEN_FUZZ "Build the fuzzers" OFF)
 if(KRAKEN_FUZZ)
-  target_compile_options(kraken_options INTERFACE -O1 -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all)
-  target_link_options(kraken_options INTERFACE -fsanitize=fuzzer-no-link,address,undefined)
-  target_compile_definitions(kraken_options INTERFACE _GLIBCXX_ASSERTIONS KRAKEN_SANITIZED=1)
+  target_compile_options(kraken_options INTERFACE -fsanitize=fuzzer-no-link)
+  target_link_options(kraken_options INTERFACE -fsanitize=fuzzer-no-link)
 endif()
 
-# kraken_fuzz_target(<name> [SOURCES ...] DEPS ...): fuzz_replay_<name> runs the kept corpus in every build; fuzz_<name> is the fuzzer, in the preset `fuzz` alone.
+# kraken_fuzz_target(<name> [SOURCES ...] DEPS ...): fuzz_replay_<name> runs the kept corpus under ASan; fuzz_<name> is the fuzzer, in the preset `fuzz` alone.
 function(kraken_fuzz_target name)
   cmake_parse_arguments(arg "" "" "SOURCES;DEPS" ${ARGN})
   kraken_executable(fuzz_replay_${name} SOURCES ${name}.cc ${arg_SOURCES} replay.cc DEPS ${arg_DEPS})
+  if(NOT KRAKEN_SANITIZE MATCHES "address")
+    set_target_properties(fuzz_replay_${name} PROPERTIES EXCLUDE_FROM_ALL ON)
+    return()
+  endif()
   add_test(NAME fuzz_replay_${name} COMMAND fuzz_replay_${name} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
   set_tests_properties(fuzz_replay_${name} PROPERTIES TIMEOUT 300 LABELS fuzz)
   kraken_label_test(fuzz_replay_${name} fuzz_replay_${name} parsers asan)

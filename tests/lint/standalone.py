@@ -3,26 +3,24 @@
 usage: python3 -m tests.lint.standalone BUILD [FILE...]"""
 
 import os
-import shlex
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from cmake.unity import ROOT
-from tests.lint.new_files import commands, run
+from tests.lint.new_files import run
+from tests.lint.units import ROOT, includes_of, units_of
 
 
 def main() -> None:
     if len(sys.argv) < 2:
         sys.exit(__doc__)
-    known = commands(ROOT, Path(sys.argv[1]).resolve())
-    grouped = [name for name, entry in known.items() if Path(name) != Path(entry["file"]).resolve()]
-    names = [str(Path(name).resolve()) for name in sys.argv[2:]] or grouped
+    known = {str(path): unit for unit in units_of(Path(sys.argv[1]).resolve()) for path in includes_of(unit.file, ROOT) if path.suffix == ".cc"}
+    names = [str(Path(name).resolve()) for name in sys.argv[2:]] or list(known)
     if unknown := set(names) - set(known):
         sys.exit(f"no target compiles {', '.join(sorted(unknown))}")
 
     def fails(name: str) -> bool:
-        code, output = run(*shlex.split(known[name]["command"]), "-fsyntax-only", name, cwd=Path(known[name]["directory"]))
+        code, output = run(*known[name].command, "-fsyntax-only", name, cwd=known[name].directory)
         print(output, end="", flush=True)
         return code != 0
 

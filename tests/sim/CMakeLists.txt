@@ -1,11 +1,9 @@
 kraken_library(kraken_tests_sim_hooks SOURCES hooks.cc)
 
 # The deterministic simulator of the Raft core.
-kraken_executable(raft_sim
+kraken_executable(raft_sim HOT
   SOURCES main.cc cluster.cc disk.cc invariants.cc node.cc workload.cc
   DEPS kraken_consensus_raft kraken_tests_sim_hooks)
-# Hundreds of seeds: worth optimising.
-kraken_optimize(raft_sim)
 
 # With sanitizers a seed costs fifty times as much; what they find, few seeds show.
 set(seeds 500)
@@ -19,22 +17,17 @@ add_test(NAME sim_raft_mutants COMMAND raft_sim --mutants --from 1 --count 2000)
 set_tests_properties(sim_raft_mutants PROPERTIES TIMEOUT 600 LABELS "sim;mutants")
 
 # The simulated clients. Their coroutines take longer to optimise than to run.
-kraken_library(kraken_tests_sim_clients
+kraken_library(kraken_tests_sim_clients COLD
   SOURCES whole/backing.cc whole/backing_process.cc whole/blobs.cc whole/bucket.cc whole/cached_images.cc whole/handlers.cc whole/images.cc
           whole/kept_tags.cc whole/mutants.cc whole/old_images.cc whole/undeleted_tags.cc
   DEPS kraken_consensus_group kraken_src_node_metadata kraken_src_node_metadata_state kraken_src_node_migrations kraken_src_node_upkeep kraken_src_core kraken_tests_sim_hooks)
-if(KRAKEN_LTO)
-  target_compile_options(kraken_tests_sim_clients PRIVATE ${KRAKEN_OPTIONS_tests})
-  set_target_properties(kraken_tests_sim_clients PROPERTIES KRAKEN_CODE "")  # the product's precompiled header is optimised
-endif()
 
 # Whole nodes: the production engine, state machine and handlers over simulated ports.
-kraken_executable(kraken_sim
+kraken_executable(kraken_sim HOT
   SOURCES whole/history.cc whole/membership.cc whole/store.cc whole/oracle.cc
           whole/cluster.cc whole/cluster_held.cc whole/drills.cc whole/links.cc whole/main.cc whole/node.cc whole/operator.cc whole/port.cc whole/process.cc
           whole/snapshots.cc whole/sockets.cc whole/threads.cc
   DEPS kraken_consensus_group kraken_src_node_metadata_state kraken_tests_sim_clients)
-kraken_optimize(kraken_sim)
 # A simulated node must neither end the simulator nor log in real time, so whole/process.cc replaces end_process and log::write.
 set(end_process _ZN6kraken11end_processESt17basic_string_viewIcSt11char_traitsIcEES3_)
 set(log_write _ZN6kraken3log5writeENS0_5LevelESt17basic_string_viewIcSt11char_traitsIcEES5_)

@@ -1,1 +1,1 @@
-kraken_directory(DEPS kraken_src_node_access kraken_src_node_migrations kraken_src_node_replication PkgConfig::libzstd)
+kraken_directory(COLD DEPS kraken_src_node_access kraken_src_node_migrations kraken_src_node_replication PkgConfig::libzstd)

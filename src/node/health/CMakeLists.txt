@@ -1,1 +1,1 @@
-kraken_directory(DEPS kraken_src_node_backup kraken_src_node_teams kraken_src_node_tracker)
+kraken_directory(COLD DEPS kraken_src_node_backup kraken_src_node_teams kraken_src_node_tracker)

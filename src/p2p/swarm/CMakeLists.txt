@@ -1,1 +1,1 @@
-kraken_directory(DEPS kraken_src_core)
+kraken_directory(HOT DEPS kraken_src_core)

@@ -1,9 +1,7 @@
 # Exhaustive search of small groups.
-kraken_executable(raft_model
+kraken_executable(raft_model HOT
   SOURCES main.cc check.cc replica.cc search.cc ../scenario/print.cc
   DEPS kraken_consensus_raft kraken_tests_sim_hooks)
-# Millions of states: worth optimising.
-kraken_optimize(raft_model)
 
 # A sanitizer build walks fewer states.
 set(states 500000)

@@ -1,8 +1,7 @@
 # The swarm as it ships over simulated links; scripts/bench swarm-sim runs it too.
-kraken_library(kraken_swarm_sim
+kraken_library(kraken_swarm_sim HOT
   SOURCES cold.cc fleet.cc outage.cc record.cc report.cc shape.cc transfer.cc
   DEPS kraken_config kraken_src_p2p_swarm kraken_src_node_tracker_handout nlohmann_json::nlohmann_json)
-kraken_optimize(kraken_swarm_sim)
 kraken_executable(swarm_sim SOURCES main.cc DEPS kraken_swarm_sim CLI11::CLI11)
 
 kraken_unit_test(unit_tests_sim_swarm SOURCES fleet_test.cc outage_test.cc DEPS kraken_swarm_sim)

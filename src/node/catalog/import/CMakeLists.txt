@@ -1,1 +1,1 @@
-kraken_directory(DEPS kraken_src_node_catalog)
+kraken_directory(COLD DEPS kraken_src_node_catalog)

@@ -1,1 +1,1 @@
-kraken_directory(DEPS kraken_storage_kv kraken_src_core)
+kraken_directory(HOT DEPS kraken_storage_kv kraken_src_core)

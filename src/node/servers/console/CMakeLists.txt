@@ -12,4 +12,4 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${paths})
 # A library of its own, so that editing the pages recompiles only this file.
 kraken_library(kraken_src_node_servers_console_files SOURCES files.cc DEPS kraken_src_core)
 
-kraken_directory(EXCEPT files.cc DEPS kraken_src_node_servers_console_files kraken_src_node_servers_admin)
+kraken_directory(COLD EXCEPT files.cc DEPS kraken_src_node_servers_console_files kraken_src_node_servers_admin)
