@@ -1,5 +1,5 @@
 # The subcommands, as a library so that tests can call them, and the binary.
-kraken_directory(EXCEPT allocator.cc main.cc DEPS kraken_src_agent kraken_src_node CLI11::CLI11)
+kraken_directory(EXCEPT allocator.cc main.cc DEPS kraken_src_agent kraken_src_node CLI11::CLI11 PkgConfig::libarchive ZLIB::ZLIB)
 # Sanitizers bring an allocator of their own.
 if(NOT KRAKEN_SANITIZE AND NOT KRAKEN_FUZZ)
   set(allocator allocator.cc)

@@ -24,6 +24,7 @@ LIBRARIES = [
     (re.compile(r"<rocksdb/"), ("storage/kv/rocksdb",)),
     (re.compile(r"<yaml-cpp/"), ("config",)),
     (re.compile(r"<CLI/"), ("tools",)),
+    (re.compile(r"<archive(_entry)?\.h"), ("tools/client",)),
     (re.compile(r"<murmurhash"), ("src/core/ring",)),
     (re.compile(r"<nghttp2/"), ("src/agent/unpack",)),
 ]

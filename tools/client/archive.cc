@@ -3,8 +3,8 @@
 #include <fcntl.h>
 
 #include "src/base/json_fields.h"
-#include "src/net/program.h"
 #include "tools/client/image_choice.h"
+#include "tools/client/tar.h"
 #include "tools/client/transfer.h"
 #include "tools/client/work_directory.h"
 
@@ -134,11 +134,11 @@ Result<Layout> read_directory(const fs::path& root) {
 Result<Layout> read_archive(const fs::path& archive, const fs::path& root) {
   fs::remove_all(root);
   KR_CHECK(file::make_folders(root));
-  net::Loop loop("tar");
-  // tar takes a name with a colon before the first slash for a remote host.
-  KR_TRY(const auto tar, net::block_on(loop.executor(), net::run_program({"tar", "-xof", "." / archive, "-C", root})));
-  if (tar.code != 0)
-    return fail(Code::kInvalidArgument, "cannot unpack {} as an image archive: {}", archive.string(), tar.output);
+  if (const auto unpacked = unpack_tar(archive, root); !unpacked) {
+    const Error& error = unpacked.error();
+    return fail(Code::kInvalidArgument, "cannot unpack {} as an image archive: {}{}", archive.string(), error.detail,
+                error.code == Code::kInvalidArgument ? "; save or copy it again as a tar archive" : "");
+  }
   KR_CHECK(check_confined(root));
   const std::vector<fs::path> entries(fs::directory_iterator(root), fs::directory_iterator{});
   return read_directory(entries.size() == 1 && has_images(entries.front()) ? entries.front() : root);

@@ -11,7 +11,7 @@ namespace kraken::client {
 /// Otherwise it is a directory of plain files.
 bool has_images(const std::filesystem::path& directory);
 
-/// Calls `use` with a layout that has at least one image. For that time, the host's `tar` unpacks an archive into the
+/// Calls `use` with a layout that has at least one image. For that time, an archive is unpacked into the
 /// WorkDirectory of `purpose`.
 Result<> with_images(const std::filesystem::path& path, std::string_view purpose,
                      const std::function<Result<>(const Layout&)>& use);

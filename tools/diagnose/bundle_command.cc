@@ -6,6 +6,7 @@
 #include <cstdio>
 
 #include "src/api/registry.h"
+#include "tools/client/tar.h"
 #include "tools/command.h"
 #include "tools/command_line.h"
 #include "tools/confirm.h"
@@ -19,7 +20,6 @@ namespace kraken::tools {
 namespace {
 
 constexpr std::size_t kLogBytesMax = 4 << 20;
-constexpr std::size_t kTarBlock = 512;
 
 struct BundleArguments {
   std::string host;
@@ -35,23 +35,6 @@ struct BundleArguments {
     options.add("--yes", yes, "Do not ask for confirmation");
   }
 };
-
-/// In the POSIX ustar format. The container image has no tar program.
-std::string tar_entry(const std::string& name, const std::string& content) {
-  std::string header(kTarBlock, '\0');
-  const auto put = [&](std::size_t offset, const std::string& field) { header.replace(offset, field.size(), field); };
-  put(0, name.substr(0, 100));
-  put(100, "0000600");
-  put(124, fmt::format("{:011o}", content.size()));
-  put(136, fmt::format("{:011o}", std::time(nullptr)));
-  put(148, "        0");  // the checksum counts as spaces; then the type of a regular file
-  put(257, "ustar");
-  put(263, "00");
-  unsigned checksum = 0;
-  for (const char byte : header) checksum += static_cast<unsigned char>(byte);
-  put(148, fmt::format("{:07o}", checksum));
-  return header + content + std::string((kTarBlock - content.size() % kTarBlock) % kTarBlock, '\0');
-}
 
 Result<std::string> log_file_tail(const std::string& path) {
   KR_TRY(const UniqueFd fd, file::open(path, O_RDONLY));
@@ -129,12 +112,12 @@ class Bundle {
     return format_table(rows);
   }
 
-  std::string archive() {
+  Result<std::string> archive() {
     for (const char* name : {"AUTH_SECRET", "KRAKEN_TOKEN", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"})
       redactor_.add_secret(service_variable(name).value_or(""));
-    std::string tar;
-    for (const auto& [name, content] : files_) tar += tar_entry("kraken-debug/" + name, redactor_.redact(content));
-    return tar + std::string(2 * kTarBlock, '\0');
+    std::map<std::string, std::string> redacted;
+    for (const auto& [name, content] : files_) redacted["kraken-debug/" + name] = redactor_.redact(content);
+    return client::pack_tar(redacted);
   }
 
  private:
@@ -160,8 +143,9 @@ Result<> write_bundle(const BundleArguments& arguments, Printer& printer) {
   flush_output();
   if (!arguments.yes && !confirm("Write " + out + "?").value_or(false))
     return fail(Code::kConflict, "nothing was written; confirm at a terminal, or pass --yes");
+  KR_TRY(const std::string tar, bundle.archive());
   KR_TRY(const UniqueFd fd, file::open(out, O_WRONLY | O_CREAT | O_EXCL, 0600));
-  KR_CHECK(file::write_at(fd.get(), bundle.archive(), 0));
+  KR_CHECK(file::write_at(fd.get(), tar, 0));
   KR_CHECK(file::sync(fd.get()));
   printer.print("Wrote {}\n", out);
   return {};
