@@ -148,6 +148,17 @@ std::uint32_t crc32(std::string_view bytes, std::uint32_t so_far) {
   return sum;
 }
 
+std::uint32_t crc32c(std::string_view bytes) {
+  KR_ASSERT(std::in_range<int>(bytes.size()));
+  // ISA-L only reads the bytes, although its parameter is not const. It leaves both inversions to the caller.
+  auto* const data = reinterpret_cast<unsigned char*>(const_cast<char*>(bytes.data()));
+  const std::uint32_t sum = ~::crc32_iscsi(data, static_cast<int>(bytes.size()), ~0U);
+#ifdef __x86_64__
+  if (__builtin_cpu_supports("avx")) clear_upper_halves();
+#endif
+  return sum;
+}
+
 std::uint32_t crc32_combine(std::uint32_t first, std::uint32_t second, std::uint64_t second_bytes) {
   return static_cast<std::uint32_t>(::crc32_combine64(first, second, static_cast<z_off64_t>(second_bytes)));
 }

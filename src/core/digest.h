@@ -72,6 +72,8 @@ std::array<std::uint8_t, 16> md5(std::string_view bytes);
 /// second one's length, so that sums of small units become sums of pieces of any multiple.
 std::uint32_t crc32(std::string_view bytes, std::uint32_t so_far = 0);
 std::uint32_t crc32_combine(std::uint32_t first, std::uint32_t second, std::uint64_t second_bytes);
+/// CRC-32C (Castagnoli), which RocksDB puts into its logs. REQUIRES: less than 2 GiB.
+std::uint32_t crc32c(std::string_view bytes);
 
 }  // namespace kraken
 

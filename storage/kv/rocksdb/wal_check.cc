@@ -2,18 +2,14 @@
 
 #include <fcntl.h>
 #include <unistd.h>
-#if defined(__x86_64__)
-#include <nmmintrin.h>
-#endif
 
 #include <algorithm>
-#include <array>
-#include <cstring>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "src/base/file.h"
+#include "src/core/digest.h"
 #include "storage/kv/rocksdb/internal.h"
 
 namespace kraken::kv {
@@ -25,59 +21,9 @@ constexpr std::uint64_t kFileBytesMax = std::uint64_t{4} << 30;
 
 enum Type : std::uint8_t { kZero = 0, kFull = 1, kFirst = 2, kMiddle = 3, kLast = 4 };
 
-std::array<std::array<std::uint32_t, 256>, 8> make_tables() {
-  std::array<std::array<std::uint32_t, 256>, 8> tables{};
-  for (std::uint32_t i = 0; i < 256; ++i) {
-    std::uint32_t crc = i;
-    for (int bit = 0; bit < 8; ++bit) crc = crc & 1 ? crc >> 1 ^ 0x82f63b78U : crc >> 1;
-    tables[0][i] = crc;
-  }
-  for (std::size_t t = 1; t < 8; ++t)
-    for (std::size_t i = 0; i < 256; ++i) tables[t][i] = tables[t - 1][i] >> 8 ^ tables[0][tables[t - 1][i] & 0xff];
-  return tables;
-}
-
 std::uint32_t little32(const char* bytes) {
   const auto at = [&](int i) { return static_cast<std::uint32_t>(static_cast<std::uint8_t>(bytes[i])); };
   return at(0) | at(1) << 8 | at(2) << 16 | at(3) << 24;
-}
-
-/// CRC-32C (Castagnoli), eight bytes at a time: about 1.5 GB/s.
-std::uint32_t crc32c_by_table(std::string_view bytes) {
-  static const auto tables = make_tables();
-  std::uint32_t crc = ~0U;
-  while (bytes.size() >= 8) {
-    const std::uint32_t low = crc ^ little32(bytes.data());
-    const std::uint32_t high = little32(bytes.data() + 4);
-    crc = tables[7][low & 0xff] ^ tables[6][low >> 8 & 0xff] ^ tables[5][low >> 16 & 0xff] ^ tables[4][low >> 24] ^
-          tables[3][high & 0xff] ^ tables[2][high >> 8 & 0xff] ^ tables[1][high >> 16 & 0xff] ^ tables[0][high >> 24];
-    bytes.remove_prefix(8);
-  }
-  for (const char c : bytes) crc = crc >> 8 ^ tables[0][(crc ^ static_cast<std::uint8_t>(c)) & 0xff];
-  return ~crc;
-}
-
-#if defined(__x86_64__)
-/// The processor's own: about 8 GB/s.
-__attribute__((target("sse4.2"))) std::uint32_t crc32c_by_processor(std::string_view bytes) {
-  std::uint64_t crc = 0xffffffffU;
-  for (; bytes.size() >= 8; bytes.remove_prefix(8)) {
-    std::uint64_t eight = 0;
-    std::memcpy(&eight, bytes.data(), sizeof(eight));
-    crc = _mm_crc32_u64(crc, eight);
-  }
-  auto rest = static_cast<std::uint32_t>(crc);
-  for (const char c : bytes) rest = _mm_crc32_u8(rest, static_cast<std::uint8_t>(c));
-  return ~rest;
-}
-#endif
-
-std::uint32_t crc32c(std::string_view bytes) {
-#if defined(__x86_64__)
-  static const bool has_instruction = __builtin_cpu_supports("sse4.2");
-  if (has_instruction) return crc32c_by_processor(bytes);
-#endif
-  return crc32c_by_table(bytes);
 }
 
 std::uint32_t unmask(std::uint32_t masked) {

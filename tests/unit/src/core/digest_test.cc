@@ -69,6 +69,12 @@ TEST(Crc32, IsTheDefinitionsAtEveryLengthAndAlignment) {
   EXPECT_EQ(crc32({}, kSoFar), kSoFar);
 }
 
+TEST(Crc32c, IsTheOneOfIscsi) {
+  EXPECT_EQ(crc32c("123456789"), 0xe3069283U);
+  EXPECT_EQ(crc32c(std::string(32, '\0')), 0x8a9136aaU);  // RFC 3720, B.4
+  EXPECT_EQ(crc32c(""), 0U);
+}
+
 TEST(Crc32, CombineEqualsTheWhole) {
   const std::string text = "the quick brown fox jumps over the lazy dog";
   for (std::size_t split = 0; split <= text.size(); ++split) {
