@@ -15,6 +15,7 @@
 #include "http/request_info.h"
 #include "http/seat_tuning.h"
 #include "src/base/log.h"
+#include "src/base/time_text.h"
 #include "src/net/certificates.h"
 #include "src/net/local_peer.h"
 #include "src/net/timer.h"
@@ -48,16 +49,13 @@ std::string text_of(const boost::asio::ip::address& address) {
 /// "Sun, 06 Nov 1994 08:49:37 GMT", made once a second on each thread.
 std::string_view http_date() {
   thread_local std::time_t made_at = 0;
-  thread_local char text[32];
-  thread_local std::size_t length = 0;
+  thread_local std::string text;
   const std::time_t now = std::time(nullptr);
   if (now != made_at) {
-    std::tm parts{};
-    ::gmtime_r(&now, &parts);
-    length = std::strftime(text, sizeof text, "%a, %d %b %Y %H:%M:%S GMT", &parts);
+    text = format_time(from_unix_seconds(now), TimeForm::kHttp);
     made_at = now;
   }
-  return {text, length};
+  return text;
 }
 
 bool is_framing_header(std::string_view name) {

@@ -1,10 +1,10 @@
 #pragma once
 // Sizes, durations and times as people read them. Threads: any.
 
-#include <optional>
 #include <string>
 
 #include "src/base/clock.h"
+#include "src/base/time_text.h"
 
 namespace kraken {
 
@@ -14,9 +14,7 @@ std::string human_bytes(double bytes);
 std::string human_duration(double seconds);
 
 /// "2025-01-31T12:00:19Z"
-std::string to_rfc3339(WallTime time);
-/// Accepts only the form that to_rfc3339 writes.
-std::optional<WallTime> from_rfc3339(const std::string& text);
+inline std::string to_rfc3339(WallTime time) { return format_time(time, TimeForm::kRfc3339); }
 
 inline double in_seconds(Duration duration) { return std::chrono::duration<double>(duration).count(); }
 

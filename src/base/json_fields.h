@@ -7,6 +7,7 @@
 #include "src/base/human.h"
 #include "src/base/json.h"
 #include "src/base/message.h"
+#include "src/base/time_text.h"
 
 namespace kraken::json_fields {
 
@@ -73,7 +74,7 @@ void decode(const Json& json, T& value) {
   } else if constexpr (std::is_same_v<T, RawJson>) {
     value.text = json.dump();
   } else if constexpr (std::is_same_v<T, WallTime>) {
-    const auto time = from_rfc3339(json.get<std::string>());
+    const auto time = parse_time(json.get<std::string>(), TimeForm::kRfc3339, TimeParsing::kStrict);
     if (!time) throw std::invalid_argument("expected a time");
     value = *time;
   } else if constexpr (requires { T::kIsLenient; }) {

@@ -52,8 +52,12 @@ std::string text_of(const ASN1_STRING* text) {
 WallTime time_of(const ASN1_TIME* time) {
   std::tm parts{};
   if (ASN1_TIME_to_tm(time, &parts) != 1) return {};
-  constexpr std::time_t kLatest = 9'000'000'000;  // "no expiry" is the year 9999, which WallTime cannot hold
-  return std::chrono::system_clock::from_time_t(std::clamp<std::time_t>(::timegm(&parts), 0, kLatest));
+  namespace chrono = std::chrono;
+  const chrono::sys_days day = chrono::year(parts.tm_year + 1900) / (parts.tm_mon + 1) / parts.tm_mday;
+  const chrono::seconds since_1970 = day.time_since_epoch() + chrono::hours(parts.tm_hour) +
+                                     chrono::minutes(parts.tm_min) + chrono::seconds(parts.tm_sec);
+  constexpr chrono::seconds kLatest(9'000'000'000);  // "no expiry" is the year 9999, which WallTime cannot hold
+  return WallTime(std::clamp(since_1970, chrono::seconds(0), kLatest));
 }
 
 /// "10.0.0.1" of four or sixteen bytes.

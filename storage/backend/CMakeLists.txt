@@ -1,5 +1,5 @@
 kraken_library(kraken_storage_backend
-  SOURCES backend.cc backends.cc circuit_breaker.cc continued_download.cc dates.cc deferred.cc egress_policy.cc factory.cc health_probe.cc http_service.cc layout.cc parallel_download.cc pauses.cc pod_names.cc range_plan.cc redirect.cc secret_file.cc slots.cc sorted_keys.cc tls_clients.cc trial.cc upstream_watch.cc
+  SOURCES backend.cc backends.cc circuit_breaker.cc continued_download.cc deferred.cc egress_policy.cc factory.cc health_probe.cc http_service.cc layout.cc parallel_download.cc pauses.cc pod_names.cc range_plan.cc redirect.cc secret_file.cc slots.cc sorted_keys.cc tls_clients.cc trial.cc upstream_watch.cc
     gcs/gcs.cc gcs/gcs_account.cc gcs/gcs_json.cc gcs/gcs_login.cc gcs/gcs_service.cc gcs/gcs_upload.cc
     hdfs/hdfs.cc hdfs/hdfs_json.cc hdfs/hdfs_service.cc
     http_files/http_files.cc

@@ -7,7 +7,7 @@
 #include "src/base/backoff.h"
 #include "src/base/number.h"
 #include "src/base/text.h"
-#include "storage/backend/dates.h"
+#include "src/base/time_text.h"
 #include "storage/backend/pauses.h"
 
 namespace kraken::backend {
@@ -54,7 +54,7 @@ bool is_transient(const Result<http::ClientResponse>& response) {
 /// From Retry-After, or after a 429 from one of the drafts of RateLimit. 0: the response does not say.
 std::uint32_t seconds_to_wait(const http::ClientResponse& response) {
   const std::string text(response.headers.first("Retry-After"));
-  if (const auto date = parse_time(text, kHttpDate))
+  if (const auto date = parse_time(text, TimeForm::kHttp))
     return static_cast<std::uint32_t>(
         std::clamp<std::int64_t>((*date - system_clock().wall()) / 1s + 1, 0, UINT32_MAX));
   if (!text.empty() || response.status != 429) return http::leading_number(text);

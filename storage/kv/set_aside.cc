@@ -7,10 +7,9 @@
 #include <chrono>
 #include <string>
 
-#include <fmt/chrono.h>
-
 #include "src/base/clock.h"
 #include "src/base/file.h"
+#include "src/base/time_text.h"
 
 namespace kraken::kv {
 namespace {
@@ -25,7 +24,7 @@ bool holds_store(const std::filesystem::path& folder) {
 }
 
 std::string stamp() {
-  return fmt::format("{:%Y%m%dT%H%M%SZ}", fmt::gmtime(std::chrono::system_clock::to_time_t(system_clock().wall())));
+  return format_time(system_clock().wall(), TimeForm::kCompact);
 }
 
 Result<std::filesystem::path> move_content(const std::filesystem::path& folder, const std::string& name) {

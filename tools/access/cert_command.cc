@@ -8,6 +8,7 @@
 #include "src/base/file.h"
 #include "src/base/printable.h"
 #include "src/base/secret.h"
+#include "src/base/time_text.h"
 #include "src/net/deadline.h"
 #include "src/net/dial.h"
 #include "src/net/issue.h"
@@ -89,11 +90,7 @@ struct ShowCertificateArguments {
   }
 };
 
-std::string day_of(WallTime time) {
-  const std::chrono::year_month_day day(std::chrono::floor<std::chrono::days>(time));
-  return fmt::format("{:04}-{:02}-{:02}", static_cast<int>(day.year()), static_cast<unsigned>(day.month()),
-                     static_cast<unsigned>(day.day()));
-}
+std::string day_of(WallTime time) { return format_time(time, TimeForm::kDate); }
 
 struct NewFile {
   path where;

@@ -1,7 +1,6 @@
 // kraken cert revoke
 
-#include <fmt/chrono.h>
-
+#include "src/base/time_text.h"
 #include "src/net/identity.h"
 #include "src/net/x509.h"
 #include "tools/access/rights.h"
@@ -58,7 +57,8 @@ Outcome list_revocations(const std::string& host) {
   const auto revoked = AdminSession(host).call(api::kPermissions.revocations());
   if (!revoked) return failure(revoked.error(), "cert revoke");
   Rows rows{{"REVOKED", "IF ISSUED BY"}};
-  for (const auto& [name, time] : revoked->names) rows.push_back({name, fmt::format("{:%FT%TZ}", fmt::gmtime(time))});
+  for (const auto& [name, time] : revoked->names)
+    rows.push_back({name, format_time(from_unix_seconds(time), TimeForm::kRfc3339)});
   for (const auto& key : revoked->keys) rows.push_back({"key " + key, "any time"});
   return value_of(*revoked, format_table(rows));
 }

@@ -1,11 +1,11 @@
 // kraken debug bundle: the cluster's state and this host's configuration and logs in one tar file, without secrets.
 
 #include <fcntl.h>
-#include <fmt/chrono.h>
 
 #include <cstdio>
 
 #include "src/api/registry.h"
+#include "src/base/time_text.h"
 #include "tools/client/tar.h"
 #include "tools/command.h"
 #include "tools/command_line.h"
@@ -126,9 +126,9 @@ class Bundle {
 };
 
 Result<> write_bundle(const BundleArguments& arguments, Printer& printer) {
-  const std::string out = arguments.out.empty()
-                              ? fmt::format("kraken-debug-{:%Y%m%dT%H%M%SZ}.tar", fmt::gmtime(std::time(nullptr)))
-                              : arguments.out;
+  const std::string out =
+      arguments.out.empty() ? fmt::format("kraken-debug-{}.tar", format_time(system_clock().wall(), TimeForm::kCompact))
+                            : arguments.out;
   Bundle bundle;
   bundle.add("version.txt", version_line() + "\n");
   bundle.add_cluster(arguments.host);

@@ -1,10 +1,9 @@
 // kraken repo ls and kraken tag: clients of the /catalog routes.
 
-#include <ctime>
-
 #include "config/values.h"
 #include "src/api/teams.h"
 #include "src/base/json_fields.h"
+#include "src/base/time_text.h"
 #include "src/core/names.h"
 #include "tools/admin_session.h"
 #include "tools/command.h"
@@ -96,9 +95,9 @@ Value list_document(const AdminSession& session, std::string_view schema, const 
 }
 
 std::string age_of(const api::Text& when) {
-  std::tm time{};
-  if (::strptime(when.value_or("").c_str(), "%FT%T", &time) == nullptr) return "-";
-  const std::time_t seconds = std::max<std::time_t>(std::time(nullptr) - ::timegm(&time), 0);
+  const auto time = parse_time(when.value_or(""), TimeForm::kDateTime);
+  if (!time) return "-";
+  const auto seconds = std::max<std::int64_t>((system_clock().wall() - *time) / std::chrono::seconds(1), 0);
   return seconds < 60 ? fmt::format("{}s", seconds) : human_duration(static_cast<double>(seconds));
 }
 

@@ -3,6 +3,7 @@
 #include "src/base/hex.h"
 #include "src/base/human.h"
 #include "src/base/rng.h"
+#include "src/base/time_text.h"
 #include "src/core/digest.h"
 
 namespace kraken::access {
@@ -47,7 +48,7 @@ Result<Robots::Use> Robots::use(const std::string& hash, WallTime now) {
   if (secret->until <= now)
     return fail(Code::kDenied, "this secret of token {} expired at {}; {}", robot.name, to_rfc3339(secret->until),
                 secret == robot.secrets.begin() ? how_to_renew(robot) : "use the one that replaced it");
-  if (std::string day = to_rfc3339(now).substr(0, 10); day > robot.last_used) uses_[robot.name] = std::move(day);
+  if (std::string day = format_time(now, TimeForm::kDate); day > robot.last_used) uses_[robot.name] = std::move(day);
   return Use{std::string(kRobotPrefix) + robot.name, secret->until};
 }
 
@@ -57,7 +58,7 @@ bool Robots::has_secret(const std::string& hash) const {
 }
 
 std::vector<Robots::Expiry> Robots::in_use(WallTime now) const {
-  const std::string since = to_rfc3339(now - std::chrono::days(30)).substr(0, 10);
+  const std::string since = format_time(now - std::chrono::days(30), TimeForm::kDate);
   std::vector<Expiry> found;
   const std::scoped_lock lock(mutex_);
   for (const auto& [name, entry] : by_name_) {

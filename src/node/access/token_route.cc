@@ -1,28 +1,19 @@
 #include "src/node/access/token_route.h"
 
 #include <algorithm>
-#include <ctime>
 #include <nlohmann/json.hpp>
 #include <set>
 
 #include "http/url.h"
 #include "src/api/binder.h"
 #include "src/api/registry.h"
+#include "src/base/human.h"
 #include "src/registry/oci/answers.h"
 
 namespace kraken::access {
 namespace {
 
 using http::Exchange;
-
-/// "2026-12-23T01:34:36Z".
-std::string text_of(WallTime time) {
-  const std::time_t seconds = std::chrono::system_clock::to_time_t(time);
-  std::tm parts{};
-  ::gmtime_r(&seconds, &parts);
-  std::array<char, 32> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%SZ", &parts)};
-}
 
 struct TokenForm {
   std::string login;  // "user:password" of a form
@@ -105,7 +96,7 @@ net::Task<http::Answer> issue_token(Gate& gate, const http::RequestHead& head, s
   const auto lifetime =
       std::max(std::chrono::round<std::chrono::seconds>(login.token.until - now), std::chrono::seconds(1));
   nlohmann::ordered_json body{
-      {"token", text}, {"access_token", text}, {"expires_in", lifetime.count()}, {"issued_at", text_of(now)}};
+      {"token", text}, {"access_token", text}, {"expires_in", lifetime.count()}, {"issued_at", to_rfc3339(now)}};
   if (asked->wants_refresh_token && login.credential) {
     KR_CO_TRY(body["refresh_token"], gate.tokens().sign(*login.credential, now));
   }

@@ -1,8 +1,7 @@
 #include "src/node/backup/job.h"
 
-#include <fmt/chrono.h>
-
 #include "src/base/log.h"
+#include "src/base/time_text.h"
 #include "src/net/scope.h"
 #include "src/node/backup/state.h"
 #include "src/node/work/run.h"
@@ -49,7 +48,7 @@ std::uint64_t unix_now() {
 
 std::optional<std::string> time_text(std::uint64_t unix_seconds) {
   if (unix_seconds == 0 || unix_seconds > (std::uint64_t{1} << 37)) return std::nullopt;
-  return fmt::format("{:%FT%TZ}", fmt::gmtime(static_cast<std::time_t>(unix_seconds)));
+  return format_time(from_unix_seconds(static_cast<std::int64_t>(unix_seconds)), TimeForm::kRfc3339);
 }
 
 net::Task<> Job::emit(std::string event, std::string text, Json fields) {

@@ -1,13 +1,12 @@
 #include "src/node/backup/location.h"
 
-#include <fmt/chrono.h>
 #include <re2/re2.h>
 
 #include "config/tree.h"
 #include "src/base/build_info.h"
 #include "src/base/rng.h"
+#include "src/base/time_text.h"
 #include "src/node/backup/state.h"
-#include "storage/backend/dates.h"
 
 namespace kraken::backup {
 namespace {
@@ -18,9 +17,9 @@ std::string set_key(std::string_view id, std::string_view name) {
   return fmt::format("{}{}/{}", kSetsPrefix, id, name);
 }
 
-std::optional<std::uint64_t> parse_unix(const std::string& text, const char* form) {
-  const auto time = backend::parse_time(text, form);
-  if (!time || *time < WallTime()) return std::nullopt;
+std::optional<std::uint64_t> parse_unix(const std::string& text, TimeForm form) {
+  const auto time = parse_time(text, form);
+  if (!time) return std::nullopt;
   return static_cast<std::uint64_t>(std::chrono::system_clock::to_time_t(*time));
 }
 
@@ -36,8 +35,8 @@ std::string blob_key(const Digest& digest) { return fmt::format("{0}{1:.2}/{1}/d
 
 std::string new_set_id() {
   const std::int64_t now_ms = system_clock().wall().time_since_epoch() / std::chrono::milliseconds(1);
-  return fmt::format("{:%Y%m%dT%H%M%SZ}-{:03x}{:03x}", fmt::gmtime(std::time_t{now_ms / 1000}), now_ms % 1000,
-                     random_seed() % 4096);
+  return fmt::format("{}-{:03x}{:03x}", format_time(from_unix_seconds(now_ms / 1000), TimeForm::kCompact),
+                     now_ms % 1000, random_seed() % 4096);
 }
 
 Marker own_marker(const Cluster& cluster) {
@@ -170,7 +169,7 @@ net::Task<std::vector<Listed>> Location::list() const {
     std::string id, verdict;
     std::uint64_t time = 0;
     if (re2::RE2::FullMatch(name, kId)) {
-      sets.push_back({.id = name, .started_at = parse_unix(name, "%Y%m%dT%H%M%S").value_or(0)});
+      sets.push_back({.id = name, .started_at = parse_unix(name, TimeForm::kCompact).value_or(0)});
     } else if (re2::RE2::FullMatch(name, kStamp, &id, &verdict, &time) && !sets.empty() && sets.back().id == id) {
       if (verdict == "verified") sets.back().verified_at = time;
       if (verdict == "drilled") sets.back().drilled_at = time;
@@ -183,7 +182,7 @@ net::Task<std::vector<Listed>> Location::list() const {
 }
 
 Result<Set> select_set(const std::vector<Listed>& sets, const Request& request, std::string_view location) {
-  const auto until = request.at.empty() ? UINT64_MAX : parse_unix(request.at, "%Y-%m-%dT%H:%M:%SZ");
+  const auto until = request.at.empty() ? UINT64_MAX : parse_unix(request.at, TimeForm::kRfc3339);
   if (!until)
     return fail(Code::kInvalidArgument, "invalid time \"{}\"; use UTC, such as 2026-03-01T14:00:00Z", request.at);
   // A damaged set is reported, never passed over: the next one has older data.

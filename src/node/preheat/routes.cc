@@ -1,7 +1,5 @@
 #include "src/node/preheat/routes.h"
 
-#include <fmt/chrono.h>
-
 #include <algorithm>
 
 #include "http/request_info.h"
@@ -12,6 +10,7 @@
 #include "src/base/json_fields.h"
 #include "src/base/log.h"
 #include "src/base/text.h"
+#include "src/base/time_text.h"
 #include "src/net/deadline.h"
 #include "src/node/preheat/coordinator.h"
 #include "src/node/preheat/wakeups.h"
@@ -49,7 +48,7 @@ api::PreheatJob describe(const Job& job) {
           .platform = api::unless_empty(job.platform),
           .include = job.include,
           .by = api::unless_empty(job.by),
-          .created = fmt::format("{:%FT%TZ}", fmt::gmtime(std::time_t{job.created_ms / 1000})),
+          .created = format_time(from_unix_seconds(job.created_ms / 1000), TimeForm::kRfc3339),
           .state = name(summary.state),
           .done = summary.done,
           .of = job.agent_count + 1,

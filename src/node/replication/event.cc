@@ -1,12 +1,11 @@
 #include "src/node/replication/event.h"
 
-#include <fmt/chrono.h>
-
 #include <nlohmann/json.hpp>
 
 #include "config/host.h"
 #include "http/url.h"
 #include "src/base/rng.h"
+#include "src/base/time_text.h"
 #include "src/net/dial.h"
 
 namespace kraken::remotes {
@@ -41,7 +40,7 @@ json request_json(const Event& event, const std::string& own_host) {
 
 std::string utc_timestamp(WallTime time) {
   const auto milliseconds = time.time_since_epoch() / std::chrono::milliseconds(1);
-  return fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:03}Z", fmt::gmtime(std::time_t{milliseconds / 1000}), milliseconds % 1000);
+  return fmt::format("{}.{:03}Z", format_time(time, TimeForm::kDateTime), milliseconds % 1000);
 }
 
 json target_of(const Event& event, const std::string& address) {

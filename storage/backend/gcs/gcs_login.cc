@@ -6,8 +6,8 @@
 #include "config/backends/gcs.h"
 #include "src/base/file.h"
 #include "src/base/json_fields.h"
+#include "src/base/time_text.h"
 #include "src/net/file_pool.h"
-#include "storage/backend/dates.h"
 #include "storage/backend/egress_policy.h"
 #include "storage/backend/gcs/gcs_json.h"
 #include "storage/backend/secret_file.h"
@@ -223,7 +223,7 @@ net::Task<GcsLogin::Given> GcsLogin::impersonate(http::Url server, std::string t
   request.body = message_text(Impersonation{.scope = {std::string(kScope)}});
   KR_CO_TRY(const std::string text, co_await answer_of(std::move(server), Named::kByFile, std::move(request)));
   KR_CO_TRY(gcs_json::AccountToken given, gcs_json::parse_account_token(text));
-  const auto end = parse_time(given.expires, kIsoDate);
+  const auto end = parse_time(given.expires, TimeForm::kDateTime);
   co_return lasting(std::move(given.text), end ? *end - clock_.wall() : Duration::zero());
 }
 

@@ -7,8 +7,8 @@
 #include "config/host.h"
 #include "src/base/file.h"
 #include "src/base/json_fields.h"
+#include "src/base/time_text.h"
 #include "src/net/file_pool.h"
-#include "storage/backend/dates.h"
 #include "storage/backend/s3/s3_xml.h"
 #include "storage/backend/secret_file.h"
 
@@ -249,7 +249,7 @@ net::Task<S3Login::Given> S3Login::read_profile(S3Profile profile) {
 }
 
 Duration S3Login::until(const std::string& expiration) const {
-  const auto end = parse_time(expiration, kIsoDate);
+  const auto end = parse_time(expiration, TimeForm::kDateTime);
   return end ? std::max<Duration>(*end - clock_.wall(), Duration::zero()) : kLastsUnsaid;
 }
 

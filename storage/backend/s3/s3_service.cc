@@ -9,10 +9,10 @@
 #include "http/url.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
+#include "src/base/time_text.h"
 #include "src/core/base64.h"
 #include "src/core/md5.h"
 #include "src/net/file_pool.h"
-#include "storage/backend/dates.h"
 #include "storage/backend/egress_policy.h"
 #include "storage/backend/s3/s3_xml.h"
 
@@ -228,7 +228,7 @@ net::Task<WholeAnswer> S3Service::change(S3Request request) {
 
 bool S3Service::correct(const http::ClientResponse& response, const Terms& used) {
   const std::string region(response.headers.first("x-amz-bucket-region"));
-  const auto date = parse_time(std::string(response.headers.first("Date")), kHttpDate);
+  const auto date = parse_time(response.headers.first("Date"), TimeForm::kHttp);
   const std::scoped_lock lock(mutex_);
   if ((response.status == 301 || response.status == 400) && is_region(region) && region != used.region) {
     if (region != terms_.region)  // else another request was faster

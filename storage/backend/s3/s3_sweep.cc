@@ -1,6 +1,6 @@
 #include "storage/backend/s3/s3_sweep.h"
 
-#include "storage/backend/dates.h"
+#include "src/base/time_text.h"
 #include "storage/backend/s3/s3_xml.h"
 
 namespace kraken::backend {
@@ -21,11 +21,11 @@ net::Task<std::size_t> sweep_uploads(S3Service& service, std::string prefix, Dur
       request.query.emplace_back("upload-id-marker", page.next_id);
     }
     KR_CO_TRY(auto response, co_await service.ask(std::move(request)));
-    const auto now = parse_time(std::string(response.headers.first("Date")), kHttpDate);
+    const auto now = parse_time(response.headers.first("Date"), TimeForm::kHttp);
     KR_CO_TRY(const std::string body, co_await response.read_all(kPageBytesMax));
     KR_CO_TRY(page, s3_xml::parse_uploads(body));
     for (const s3_xml::Upload& upload : page.uploads) {
-      const auto begun = parse_time(upload.begun, kIsoDate);
+      const auto begun = parse_time(upload.begun, TimeForm::kDateTime);
       const bool is_old = now && begun && *now - *begun >= age;
       if (!is_old || !upload.key.starts_with(prefix)) continue;
       S3Request end{.method = http::Method::kDelete, .key = upload.key, .query = {{"uploadId", upload.id}}};

@@ -25,7 +25,7 @@ struct RoleCredentials {
   std::string access_key_id;
   std::string secret_access_key;
   std::string session_token;
-  std::string expiration;  // as dates.h's kIsoDate
+  std::string expiration;  // begins with TimeForm::kDateTime
 };
 Result<RoleCredentials> parse_role_credentials(std::string_view xml);
 
@@ -36,7 +36,7 @@ Result<Page> parse_page(std::string_view xml);
 struct Upload {
   std::string key;
   std::string id;
-  std::string begun;  // as dates.h's kIsoDate
+  std::string begun;  // begins with TimeForm::kDateTime
 };
 struct UploadsPage {
   std::vector<Upload> uploads;

@@ -1,13 +1,12 @@
 #include "storage/backend/s3/sigv4.h"
 
-#include <fmt/chrono.h>
-
 #include <algorithm>
 #include <map>
 
 #include "http/url.h"
 #include "src/base/hex.h"
 #include "src/base/text.h"
+#include "src/base/time_text.h"
 
 namespace kraken::backend::sigv4 {
 namespace {
@@ -31,7 +30,7 @@ std::string target_of(std::string_view path, Query query) {
 }
 
 http::Headers sign(const Request& request, const Credentials& credentials, std::string_view region, WallTime now) {
-  const std::string time = fmt::format("{:%Y%m%dT%H%M%SZ}", fmt::gmtime(std::chrono::system_clock::to_time_t(now)));
+  const std::string time = format_time(now, TimeForm::kCompact);
   const std::string day = time.substr(0, 8);
   http::Headers headers = request.headers;
   headers.set("x-amz-content-sha256", request.payload.hex());

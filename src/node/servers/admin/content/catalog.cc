@@ -1,7 +1,5 @@
 #include "src/node/servers/admin/content/catalog.h"
 
-#include <fmt/chrono.h>
-
 #include <algorithm>
 
 #include "http/request_info.h"
@@ -10,6 +8,7 @@
 #include "src/api/teams.h"
 #include "src/base/human.h"
 #include "src/base/text.h"
+#include "src/base/time_text.h"
 #include "src/net/each.h"
 #include "src/node/catalog/blocked.h"
 #include "src/node/catalog/lookup.h"
@@ -48,8 +47,9 @@ bool matches(const Search& search, const TagName& tag, const metadata::TagRow& r
 
 api::TagChange change_of(const metadata::state::TagChange& change) {
   api::TagChange out{.by = api::unless_empty(change.actor)};
-  if (const auto seconds = static_cast<std::time_t>(change.time_ms / 1000))
-    out.time = fmt::format("{:%FT%T}.{:03}Z", fmt::gmtime(seconds), change.time_ms % 1000);
+  if (const auto seconds = static_cast<std::int64_t>(change.time_ms / 1000))
+    out.time =
+        fmt::format("{}.{:03}Z", format_time(from_unix_seconds(seconds), TimeForm::kDateTime), change.time_ms % 1000);
   if (change.is_recorded()) out.action = metadata::state::name(change.action);
   return out;
 }
