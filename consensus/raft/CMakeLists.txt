@@ -1,1 +1,2 @@
-kraken_library(kraken_consensus_raft SOURCES conf.cc core.cc election.cc fingerprint.cc follower.cc leader.cc log.cc quorum.cc read.cc reconfigure.cc snapshot.cc transfer.cc)
+kraken_library(kraken_consensus_raft SOURCES conf.cc core.cc election.cc fingerprint.cc follower.cc leader.cc log.cc quorum.cc read.cc reconfigure.cc snapshot.cc transfer.cc
+  DEPS kraken_src_base)

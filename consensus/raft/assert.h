@@ -3,7 +3,8 @@
 #pragma once
 
 #include <cstdio>
-#include <cstdlib>
+
+#include "src/base/assert.h"
 
 namespace kraken::raft {
 
@@ -13,7 +14,7 @@ namespace kraken::raft {
 [[noreturn]] inline void assertion_failed(const char* file, int line, const char* text) {
   if (&before_abort != nullptr) before_abort(file, line, text);
   std::fprintf(stderr, "%s:%d: Raft invariant broken: %s\n", file, line, text);
-  std::abort();
+  abort_with_stack_trace();
 }
 
 }  // namespace kraken::raft

@@ -1,1 +1,1 @@
-kraken_directory(DEPS kraken_build_info spdlog::spdlog nlohmann_json::nlohmann_json prometheus-cpp::core)
+kraken_directory(DEPS kraken_build_info spdlog::spdlog nlohmann_json::nlohmann_json prometheus-cpp::core stdc++exp)

@@ -6,6 +6,9 @@ namespace kraken {
 
 [[noreturn]] void assertion_failed(const char* expression, const char* file, int line) noexcept;
 
+/// Prints the calling thread's stack to standard error, and ends the process.
+[[noreturn]] void abort_with_stack_trace() noexcept;
+
 }  // namespace kraken
 
 #define KR_ASSERT(expression) \

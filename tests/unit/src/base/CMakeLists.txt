@@ -1,1 +1,1 @@
-kraken_unit_test(unit_src_base SOURCES base_test.cc cores_test.cc json_test.cc last_hour_test.cc log_test.cc number_test.cc secret_test.cc text_test.cc time_text_test.cc ttl_cache_test.cc token_bucket_test.cc vitals_test.cc DEPS kraken_src_base)
+kraken_unit_test(unit_src_base SOURCES assert_test.cc base_test.cc cores_test.cc json_test.cc last_hour_test.cc log_test.cc number_test.cc secret_test.cc text_test.cc time_text_test.cc ttl_cache_test.cc token_bucket_test.cc vitals_test.cc DEPS kraken_src_base)
