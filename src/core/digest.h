@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "src/base/error.h"
+#include "src/core/name_formatter.h"
 
 namespace kraken {
 
@@ -83,3 +84,6 @@ struct std::hash<kraken::Digest> {
     return std::hash<std::string_view>{}(digest.raw());
   }
 };
+
+template <>
+struct fmt::formatter<kraken::Digest> : kraken::NameFormatter {};

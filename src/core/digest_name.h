@@ -11,6 +11,7 @@
 
 #include "src/base/error.h"
 #include "src/core/digest.h"
+#include "src/core/name_formatter.h"
 
 namespace kraken {
 
@@ -57,3 +58,6 @@ class Sha512 {
 };
 
 }  // namespace kraken
+
+template <>
+struct fmt::formatter<kraken::DigestName> : kraken::NameFormatter {};

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "src/base/error.h"
+#include "src/core/name_formatter.h"
 
 namespace kraken {
 
@@ -83,3 +84,14 @@ class UploadId {
 };
 
 }  // namespace kraken
+
+template <>
+struct fmt::formatter<kraken::Repository> : kraken::NameFormatter {};
+template <>
+struct fmt::formatter<kraken::TagName> : kraken::NameFormatter {};
+template <>
+struct fmt::formatter<kraken::QualifiedTag> : kraken::NameFormatter {};
+template <>
+struct fmt::formatter<kraken::Namespace> : kraken::NameFormatter {};
+template <>
+struct fmt::formatter<kraken::UploadId> : kraken::NameFormatter {};

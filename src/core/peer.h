@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "src/base/message.h"
+#include "src/core/name_formatter.h"
 
 namespace kraken {
 
@@ -59,3 +60,6 @@ struct std::hash<kraken::Bytes20<Tag>> {
     return std::hash<std::string_view>{}(id.raw());
   }
 };
+
+template <class Tag>
+struct fmt::formatter<kraken::Bytes20<Tag>> : kraken::NameFormatter {};

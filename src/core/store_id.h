@@ -13,6 +13,7 @@
 
 #include "src/base/error.h"
 #include "src/base/hex.h"
+#include "src/core/name_formatter.h"
 
 namespace kraken {
 
@@ -53,3 +54,6 @@ template <>
 struct std::hash<kraken::StoreId> {
   std::size_t operator()(const kraken::StoreId& id) const noexcept { return std::hash<std::string_view>{}(id.raw()); }
 };
+
+template <>
+struct fmt::formatter<kraken::StoreId> : kraken::NameFormatter {};

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "src/base/error.h"
+#include "src/core/name_formatter.h"
 
 namespace kraken {
 
@@ -50,3 +51,6 @@ inline constexpr std::string_view kTagVersionHeader = "Kraken-Tag-Version";
 bool is_cluster_id(std::string_view text);
 
 }  // namespace kraken
+
+template <>
+struct fmt::formatter<kraken::TagVersion> : kraken::NameFormatter {};
