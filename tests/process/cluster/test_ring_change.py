@@ -310,17 +310,16 @@ def test_a_lost_host_is_replaced_by_one_at_another_address(kraken, profile):
         assert all(lost.has_file(digest) for digest in contents), "it has its copies"
 
 
-def test_an_admin_endpoint_says_why_it_refuses(kraken, profile):
-    with profile(kraken, nodes=1) as cluster:
-        cluster.start()
-        node = cluster.nodes[0]
-        for target, status, words in (("/raft/release?shard=1", 409, "shard 1 is not fenced on origin0"),
-                                      ("/ring/replace?label=nobody", 404, "node nobody is not in the ring")):
-            answer = request("POST", node.host, 14002, target)
-            assert answer.status == status and answer.body.decode() == words + "\n", (target, answer, answer.body)
-        # As stock has it.
-        missing = node.get_tag("r/x:t")
-        assert missing.status == 404 and missing.body == b"", (missing, missing.body)
+@pytest.mark.shared
+def test_an_admin_endpoint_says_why_it_refuses(cluster, profile, team):
+    node = cluster.nodes[0]
+    for target, status, words in (("/raft/release?shard=1", 409, "shard 1 is not fenced on origin0"),
+                                  ("/ring/replace?label=nobody", 404, "node nobody is not in the ring")):
+        answer = request("POST", node.host, 14002, target)
+        assert answer.status == status and answer.body.decode() == words + "\n", (target, answer, answer.body)
+    # As stock has it.
+    missing = node.get_tag(f"{team}/x:t")
+    assert missing.status == 404 and missing.body == b"", (missing, missing.body)
 
 
 def test_clusters_of_one_two_four_and_five_nodes_say_what_they_promise(kraken, profile):

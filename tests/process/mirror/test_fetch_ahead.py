@@ -4,44 +4,47 @@ import json
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 from tests.support.harness import ACCEPT, OCI_MANIFEST, Production, digest_of, random_bytes, wait_for
 
 INDEX = "application/vnd.oci.image.index.v1+json"
 
 
-def test_only_layers_that_the_client_will_read_are_fetched_ahead(kraken):
-    with Production(kraken, agents=1) as site:
-        upstream, (agent,) = site.start().upstream, site.agents
-        images = {name: [random_bytes(size, f"{name}{size}") for size in (300_000, 2_000_000, 500, 400_000)] for name in ("lazy", "scanned", "arm64", "amd64")}
-        manifests = {name: upstream.image(name, layers) for name, layers in images.items()}
-        platforms = [
-            {"mediaType": OCI_MANIFEST, "digest": manifests[name], "size": len(upstream.blobs[manifests[name]]), "platform": {"os": "linux", "architecture": name}}
-            for name in ("arm64", "amd64")
-        ]
-        upstream.tags["both"] = upstream.put(json.dumps({"schemaVersion": 2, "mediaType": INDEX, "manifests": platforms}).encode())
+@pytest.mark.shared
+def test_only_layers_that_the_client_will_read_are_fetched_ahead(cluster, team):
+    upstream, agent = cluster.upstream, cluster.agents[0]
+    config = json.dumps({"team": team}).encode()
+    images = {name: [random_bytes(size, f"{team}{name}{size}") for size in (300_000, 2_000_000, 500, 400_000)] for name in ("lazy", "scanned", "arm64", "amd64")}
+    manifests = {name: upstream.image(f"{team}-{name}", layers, config=config) for name, layers in images.items()}
+    platforms = [
+        {"mediaType": OCI_MANIFEST, "digest": manifests[name], "size": len(upstream.blobs[manifests[name]]), "platform": {"os": "linux", "architecture": name}}
+        for name in ("arm64", "amd64")
+    ]
+    upstream.tags[f"{team}-both"] = upstream.put(json.dumps({"schemaVersion": 2, "mediaType": INDEX, "manifests": platforms}).encode())
 
-        def get(path, **headers):
-            answer = agent.registry("GET", f"/v2/upstream/app/{path}", headers={"Accept": f"{ACCEPT}, {INDEX}", **headers})
-            assert answer.status in (200, 206), answer.body
-            return answer.body
+    def get(path, **headers):
+        answer = agent.registry("GET", f"/v2/upstream/{team}/{path}", headers={"Accept": f"{ACCEPT}, {INDEX}", **headers})
+        assert answer.status in (200, 206), answer.body
+        return answer.body
 
-        def requested():
-            return {(name, at) for name, layers in images.items() for at, layer in enumerate(layers) if any(digest_of(layer) in path for path in upstream.requests)}
+    def requested():
+        return {(name, at) for name, layers in images.items() for at, layer in enumerate(layers) if any(digest_of(layer) in path for path in upstream.requests)}
 
-        for reference in ("lazy", "scanned", "both", manifests["amd64"]):
-            get(f"manifests/{reference}")
-        get(f"blobs/{digest_of(b'{}')}")
-        get(f"blobs/{digest_of(images['lazy'][1])}", Range="bytes=0-99")
-        get(f"blobs/{digest_of(images['lazy'][0])}")
-        # This runtime has the base layer.
-        assert get(f"blobs/{digest_of(images['amd64'][1])}") == images["amd64"][1]
+    for reference in (f"{team}-lazy", f"{team}-scanned", f"{team}-both", manifests["amd64"]):
+        get(f"manifests/{reference}")
+    get(f"blobs/{digest_of(config)}")
+    get(f"blobs/{digest_of(images['lazy'][1])}", Range="bytes=0-99")
+    get(f"blobs/{digest_of(images['lazy'][0])}")
+    # This runtime has the base layer.
+    assert get(f"blobs/{digest_of(images['amd64'][1])}") == images["amd64"][1]
 
-        ahead = [digest_of(layer) for layer in images["amd64"][2:]]
-        wait_for(lambda: all(any(node.has_file(digest) for node in site.nodes) for digest in ahead), 60, "the nodes have the later layers")
-        assert requested() == {("lazy", 0), ("lazy", 1), ("amd64", 1), ("amd64", 2), ("amd64", 3)}
-        reads = upstream.blob_reads
-        assert [get(f"blobs/{digest}") for digest in ahead] == images["amd64"][2:]
-        assert upstream.blob_reads == reads
+    ahead = [digest_of(layer) for layer in images["amd64"][2:]]
+    wait_for(lambda: all(any(node.has_file(digest) for node in cluster.nodes) for digest in ahead), 60, "the nodes have the later layers")
+    assert requested() == {("lazy", 0), ("lazy", 1), ("amd64", 1), ("amd64", 2), ("amd64", 3)}
+    reads = upstream.blob_reads
+    assert [get(f"blobs/{digest}") for digest in ahead] == images["amd64"][2:]
+    assert upstream.blob_reads == reads
 
 
 def test_a_tenth_of_the_cache_is_fetched_ahead_of_the_client(kraken):

@@ -4,7 +4,9 @@ import http.client
 import threading
 import time
 
-from tests.support.harness import SLACK, Cluster, Production, digest_of, random_bytes, wait_for
+import pytest
+
+from tests.support.harness import SLACK, Cluster, digest_of, random_bytes, wait_for
 from tests.support.harness.upstream import FAULTS, Upstream, certificate
 
 PORT = 14000
@@ -138,9 +140,8 @@ def test_a_first_pull_does_not_wait_for_the_whole_blob(kraken):
             assert agent.pull_blob("library/app", digest_of(layer)) == layer
 
 
-def test_an_upstreams_unreadable_manifest_is_not_a_missing_one(kraken):
-    with Production(kraken, nodes=1, agents=0) as site:
-        node = site.start().nodes[0]
-        site.upstream.tags["deep"] = site.upstream.put(b'{"schemaVersion":2,"x":' + b"[" * 1000 + b"]" * 1000 + b"}")
-        answer = node.pull_manifest("upstream/app", "deep")
-        assert answer.status == 503 and b"nested more than 64 levels" in answer.body, answer
+@pytest.mark.shared
+def test_an_upstreams_unreadable_manifest_is_not_a_missing_one(cluster, team):
+    cluster.upstream.tags[team] = cluster.upstream.put(b'{"schemaVersion":2,"x":' + b"[" * 1000 + b"]" * 1000 + b"}")
+    answer = cluster.nodes[0].pull_manifest(f"upstream/{team}", team)
+    assert answer.status == 503 and b"nested more than 64 levels" in answer.body, answer

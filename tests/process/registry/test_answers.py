@@ -8,6 +8,8 @@ import tempfile
 import threading
 import time
 
+import pytest
+
 from tests.support.harness import Cluster, digest_of, image_manifest, random_bytes, request
 
 DOCKER_MANIFEST = "application/vnd.docker.distribution.manifest.v2+json"
@@ -24,40 +26,39 @@ def untyped_manifest(node, repository):
     return digest_of(body)
 
 
-def test_an_agent_answers_as_a_node_does(kraken):
-    with Cluster(kraken, nodes=3, agents=1) as cluster:
-        cluster.start()
-        node, agent = cluster.nodes[0], cluster.agents[0]
-        layer = random_bytes(3_000_000, 1)
-        for tag in ("v1", "v2", "v3", "v4", "v5"):
-            image, layers = node.push_image("team/app", tag, [layer])
-        untyped = untyped_manifest(node, "team/untyped")
-        node.push_taggable("team/untagged", b"by digest alone")
-        blob = f"/v2/team/app/blobs/{layers[0]}"
-        asked = [("GET", target, None) for target in (
-            "/", "/v2/", "/v2/_catalog", "/v2/_catalog?n=1", "/v2/_catalog?n=1&last=team%2Fapp", "/v2/_catalog?n=0",
-            "/v2/team/app/tags/list", "/v2/team/app/tags/list/", "/v2/team/app/tags/list?n=2", "/v2/team/app/tags/list?n=2&last=v2", "/v2/team/app/tags/list?n=0",
-            "/v2/team/app/tags/list?last=v5", "/v2/team/app/tags/list?n=1&last=v4", "/v2/team/untagged/tags/list", "/v2/team/absent/tags/list", "/v2/team/absent/tags/list?n=0",
-            "/v2/team/app/manifests/v1", f"/v2/team/app/manifests/{image}", "/v2/team/app/manifests/absent", "/v2/team/app/manifests/.no_tag",
-            "/v2/team/untyped/manifests/untyped", f"/v2/team/untyped/manifests/{untyped}", "/v2/team/Upper/tags/list")]
-        # What a repository lacks is unknown there, though the agent has it of another one.
-        asked += [(method, f"/v2/{name}/manifests/{image}", None) for name in ("team/untyped", "team/absent") for method in ("GET", "HEAD")]
-        asked += [("GET", f"/v2/team/app/blobs/{digest_of(b'never pushed')}", None)]
-        asked += [("HEAD", "/v2/team/app/manifests/.no_tag", None), ("HEAD", "/v2/team/untyped/manifests/untyped", None), ("HEAD", blob, {"Range": "bytes=0-1,5-6"}),
-                  ("GET", blob, {"Range": "bytes=5-6"}), ("GET", blob, {"Range": "bytes=9999999-"})]
-        for method, target, headers in asked:
-            ours, theirs = (process.registry(method, target, headers=headers) for process in (node, agent))
-            for name in ("Content-Type", "Content-Length", "Content-Range", "Link", "Docker-Content-Digest", "Etag"):
-                assert ours.headers[name] == theirs.headers[name], (method, target, name, ours.headers[name], theirs.headers[name])
-            assert (ours.status, ours.body) == (theirs.status, theirs.body), (method, target, ours, theirs)
-        assert node.registry("GET", "/v2/team/absent/tags/list").status == 404
-        assert agent.registry("GET", "/v2/team/untyped/manifests/untyped").headers["Content-Type"] == DOCKER_MANIFEST
-        for process in (node, agent):
-            parts = process.registry("GET", blob, headers={"Range": "bytes=2000000-2000999,0-99"})
-            kind, boundary = parts.headers["Content-Type"].split("; boundary=")
-            assert (parts.status, kind) == (206, "multipart/byteranges"), parts
-            found = [part.split(b"\r\n\r\n", 1)[1][:-2] for part in parts.body.split(b"--" + boundary.encode())[1:-1]]
-            assert found == [layer[:100], layer[2000000:2001000]]
+@pytest.mark.shared(profile=Cluster)
+def test_an_agent_answers_as_a_node_does(cluster, team):
+    node, agent = cluster.nodes[0], cluster.agents[0]
+    layer = random_bytes(3_000_000, team)
+    for tag in ("v1", "v2", "v3", "v4", "v5"):
+        image, layers = node.push_image(f"{team}/app", tag, [layer])
+    untyped = untyped_manifest(node, f"{team}/untyped")
+    node.push_taggable(f"{team}/untagged", b"by digest alone")
+    blob = f"/v2/{team}/app/blobs/{layers[0]}"
+    asked = [("GET", target, None) for target in (
+        "/", "/v2/", "/v2/_catalog", "/v2/_catalog?n=1", f"/v2/_catalog?n=1&last={team}%2Fapp", "/v2/_catalog?n=0",
+        f"/v2/{team}/app/tags/list", f"/v2/{team}/app/tags/list/", f"/v2/{team}/app/tags/list?n=2", f"/v2/{team}/app/tags/list?n=2&last=v2", f"/v2/{team}/app/tags/list?n=0",
+        f"/v2/{team}/app/tags/list?last=v5", f"/v2/{team}/app/tags/list?n=1&last=v4", f"/v2/{team}/untagged/tags/list", f"/v2/{team}/absent/tags/list", f"/v2/{team}/absent/tags/list?n=0",
+        f"/v2/{team}/app/manifests/v1", f"/v2/{team}/app/manifests/{image}", f"/v2/{team}/app/manifests/absent", f"/v2/{team}/app/manifests/.no_tag",
+        f"/v2/{team}/untyped/manifests/untyped", f"/v2/{team}/untyped/manifests/{untyped}", f"/v2/{team}/Upper/tags/list")]
+    # What a repository lacks is unknown there, though the agent has it of another one.
+    asked += [(method, f"/v2/{name}/manifests/{image}", None) for name in (f"{team}/untyped", f"{team}/absent") for method in ("GET", "HEAD")]
+    asked += [("GET", f"/v2/{team}/app/blobs/{digest_of(b'never pushed')}", None)]
+    asked += [("HEAD", f"/v2/{team}/app/manifests/.no_tag", None), ("HEAD", f"/v2/{team}/untyped/manifests/untyped", None), ("HEAD", blob, {"Range": "bytes=0-1,5-6"}),
+              ("GET", blob, {"Range": "bytes=5-6"}), ("GET", blob, {"Range": "bytes=9999999-"})]
+    for method, target, headers in asked:
+        ours, theirs = (process.registry(method, target, headers=headers) for process in (node, agent))
+        for name in ("Content-Type", "Content-Length", "Content-Range", "Link", "Docker-Content-Digest", "Etag"):
+            assert ours.headers[name] == theirs.headers[name], (method, target, name, ours.headers[name], theirs.headers[name])
+        assert (ours.status, ours.body) == (theirs.status, theirs.body), (method, target, ours, theirs)
+    assert node.registry("GET", f"/v2/{team}/absent/tags/list").status == 404
+    assert agent.registry("GET", f"/v2/{team}/untyped/manifests/untyped").headers["Content-Type"] == DOCKER_MANIFEST
+    for process in (node, agent):
+        parts = process.registry("GET", blob, headers={"Range": "bytes=2000000-2000999,0-99"})
+        kind, boundary = parts.headers["Content-Type"].split("; boundary=")
+        assert (parts.status, kind) == (206, "multipart/byteranges"), parts
+        found = [part.split(b"\r\n\r\n", 1)[1][:-2] for part in parts.body.split(b"--" + boundary.encode())[1:-1]]
+        assert found == [layer[:100], layer[2000000:2001000]]
 
 
 def test_what_is_gone_everywhere_is_503_from_an_agent_too(kraken):

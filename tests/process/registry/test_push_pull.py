@@ -3,7 +3,7 @@ import os
 
 import pytest
 
-from tests.support.harness import digest_of, random_bytes, wait_for
+from tests.support.harness import Cluster, digest_of, random_bytes, wait_for
 
 
 def test_push_to_one_node_pull_through_three_agents(kraken, profile):
@@ -21,20 +21,29 @@ def test_push_to_one_node_pull_through_three_agents(kraken, profile):
         assert sum(agent.metric("kr_p2p_received_bytes_total", **{"from": "peer"}) for agent in cluster.agents) > 0
 
 
-def test_any_node_takes_any_request(kraken, profile):
-    with profile(kraken, nodes=3, max_replica=2) as cluster:
-        cluster.start()
-        for i, node in enumerate(cluster.nodes):
-            content = random_bytes(300_000, i)
-            digest = node.push_blob("team/x", content)
-            manifest = node.push_taggable("team/x", content)
-            for other in cluster.nodes:
-                assert other.pull_blob("team/x", digest) == content
-                put = other.put_tag(f"team/x:t{other.index}", manifest)
-                assert put.status == 200, put
-            for other in cluster.nodes:
-                for k in range(3):
-                    assert other.get_tag(f"team/x:t{k}").body.decode() == manifest
+def check_any_node_takes_any_request(cluster, team):
+    assert cluster.max_replica < len(cluster.nodes), "each blob needs a node that is not its owner"
+    for i, node in enumerate(cluster.nodes):
+        content = random_bytes(300_000, f"{team} {i}")
+        digest = node.push_blob(f"{team}/x", content)
+        manifest = node.push_taggable(f"{team}/x", content)
+        for other in cluster.nodes:
+            assert other.pull_blob(f"{team}/x", digest) == content
+            put = other.put_tag(f"{team}/x:t{other.index}", manifest)
+            assert put.status == 200, put
+        for other in cluster.nodes:
+            for k in range(3):
+                assert other.get_tag(f"{team}/x:t{k}").body.decode() == manifest
+
+
+def test_any_plain_node_takes_any_request(kraken, team):
+    with Cluster(kraken, nodes=3, max_replica=2) as cluster:
+        check_any_node_takes_any_request(cluster.start(), team)
+
+
+@pytest.mark.shared
+def test_any_node_takes_any_request(cluster, team):
+    check_any_node_takes_any_request(cluster, team)
 
 
 @pytest.mark.shared

@@ -107,19 +107,19 @@ def test_an_index_names_images_of_another_repository(cluster, team):
     pull_everything(cluster, f"{team}/app", "v2", body, [*images, late])
 
 
-def test_an_image_is_named_again_without_a_read(kraken):
-    with Cluster(kraken) as cluster:
-        node = cluster.start().nodes[0]
-        image, _ = node.push_image("team/app", "v0", [b"a layer"])
-        assert node.put_tag("team/app:v1", image).status == 200
-        before = node.metric("kr_raft_applied_flushes_total")
-        for i in range(300):
-            assert node.put_tag(f"team/app:again{i}", image).status == 200
-        assert node.metric("kr_raft_applied_flushes_total") - before < 150, "each put made the store take what was applied"
+@pytest.mark.shared(profile=Cluster)
+def test_an_image_is_named_again_without_a_read(cluster, team):
+    node = cluster.nodes[0]
+    image, _ = node.push_image(f"{team}/app", "v0", [team.encode()])
+    assert node.put_tag(f"{team}/app:v1", image).status == 200
+    before = node.metric("kr_raft_applied_flushes_total")
+    for i in range(300):
+        assert node.put_tag(f"{team}/app:again{i}", image).status == 200
+    assert node.metric("kr_raft_applied_flushes_total") - before < 150, "each put made the store take what was applied"
 
-        # That it is known as an image does not make it a manifest of a repository.
-        assert node.put_tag("team/other:v1", image).status == 200
-        assert digest_of(node.registry("GET", f"/v2/team/other/manifests/{image}", headers={"Accept": OCI_MANIFEST}).body) == image
+    # That it is known as an image does not make it a manifest of a repository.
+    assert node.put_tag(f"{team}/other:v1", image).status == 200
+    assert digest_of(node.registry("GET", f"/v2/{team}/other/manifests/{image}", headers={"Accept": OCI_MANIFEST}).body) == image
 
 
 @pytest.mark.shared(profile=Cluster)

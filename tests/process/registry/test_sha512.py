@@ -39,8 +39,8 @@ def manifest(config, layers, subject=None):
     return json.dumps(body).encode()
 
 
-def put(node, reference, body, kind=OCI_MANIFEST):
-    return node.registry("PUT", f"/v2/r/app/manifests/{reference}", body=body, headers={"Content-Type": kind})
+def put(node, reference, body, kind=OCI_MANIFEST, repository="r/app"):
+    return node.registry("PUT", f"/v2/{repository}/manifests/{reference}", body=body, headers={"Content-Type": kind})
 
 
 def index(children):
@@ -114,62 +114,63 @@ def test_an_image_that_is_named_by_sha512_throughout(kraken):
             assert node.pull_blob("r/app", sha512_of(layer)) == layer
 
 
-def statuses(nodes, kind, content):
+def statuses(nodes, repository, kind, content):
     """Of both names, on every node, for GET and HEAD: one status, if none contradicts another."""
-    return {node.registry(method, f"/v2/r/app/{kind}/{name}").status
+    return {node.registry(method, f"/v2/{repository}/{kind}/{name}").status
             for node in nodes for method in ("GET", "HEAD") for name in (sha512_of(content), digest_of(content))}
 
 
-def test_what_is_deleted_under_one_name_is_gone_under_both(kraken):
-    with Cluster(kraken) as cluster:
-        nodes = cluster.start().nodes
-        first, second, _ = nodes
+@pytest.mark.shared(profile=Cluster)
+def test_what_is_deleted_under_one_name_is_gone_under_both(cluster, team):
+    nodes, repository = cluster.nodes, f"{team}/app"
+    first, second, _ = nodes
 
-        def delete(kind, name):
-            return second.registry("DELETE", f"/v2/r/app/{kind}/{name}")
+    def delete(kind, name):
+        return second.registry("DELETE", f"/v2/{repository}/{kind}/{name}")
 
-        blob = random_bytes(100_000, 3)
-        for name in (sha512_of(blob), digest_of(blob)):
-            push_blob(first, "r/app", blob)
-            assert statuses(nodes, "blobs", blob) == {200}
-            deleted = delete("blobs", name)
-            assert deleted.status == 202 and deleted.headers["Docker-Content-Digest"] == name, (deleted, dict(deleted.headers))
-            assert statuses(nodes, "blobs", blob) == {404}
-            assert delete("blobs", sha512_of(blob)).status == delete("blobs", digest_of(blob)).status == 404
-            assert first.pull_blob("r/other", sha512_of(blob)) == blob, "it is another repository's still"
-        assert first.push_blob("r/app", blob) == digest_of(blob)
-        assert statuses(nodes, "blobs", blob) == {200}, "its names stay, whichever it comes back by"
+    blob = random_bytes(100_000, team)
+    for name in (sha512_of(blob), digest_of(blob)):
+        push_blob(first, repository, blob)
+        assert statuses(nodes, repository, "blobs", blob) == {200}
+        deleted = delete("blobs", name)
+        assert deleted.status == 202 and deleted.headers["Docker-Content-Digest"] == name, (deleted, dict(deleted.headers))
+        assert statuses(nodes, repository, "blobs", blob) == {404}
+        assert delete("blobs", sha512_of(blob)).status == delete("blobs", digest_of(blob)).status == 404
+        assert first.pull_blob(f"{team}/other", sha512_of(blob)) == blob, "it is another repository's still"
+    assert first.push_blob(repository, blob) == digest_of(blob)
+    assert statuses(nodes, repository, "blobs", blob) == {200}, "its names stay, whichever it comes back by"
 
-        image = manifest(blob, [])
-        for name in (sha512_of(image), digest_of(image)):
-            assert put(first, f"{sha512_of(image)}?tag=v1", image).status == 201
-            assert statuses(nodes, "manifests", image) == {200}
-            refused = delete("blobs", sha512_of(blob))
-            assert refused.status == 405 and refused.json()["errors"][0]["detail"]["digest"] == sha512_of(blob), refused
-            assert delete("manifests", name).status == 202
-            assert statuses(nodes, "manifests", image) == {404}
-            assert first.pull_manifest("r/app", "v1").status == 404
-            assert delete("manifests", sha512_of(image)).status == delete("manifests", digest_of(image)).status == 404
-        assert delete("blobs", sha512_of(blob)).status == 202
+    image = manifest(blob, [])
+    for name in (sha512_of(image), digest_of(image)):
+        assert put(first, f"{sha512_of(image)}?tag=v1", image, repository=repository).status == 201
+        assert statuses(nodes, repository, "manifests", image) == {200}
+        refused = delete("blobs", sha512_of(blob))
+        assert refused.status == 405 and refused.json()["errors"][0]["detail"]["digest"] == sha512_of(blob), refused
+        assert delete("manifests", name).status == 202
+        assert statuses(nodes, repository, "manifests", image) == {404}
+        assert first.pull_manifest(repository, "v1").status == 404
+        assert delete("manifests", sha512_of(image)).status == delete("manifests", digest_of(image)).status == 404
+    assert delete("blobs", sha512_of(blob)).status == 202
 
 
-def test_wrong_and_unknown_digests_are_refused_and_store_nothing(kraken):
-    with Cluster(kraken) as cluster:
-        node = cluster.start().nodes[0]
-        content, other = b"what comes", b"what was said"
-        image = manifest(content, [])
-        uploads = "/v2/r/app/blobs/uploads/"
-        begun = [node.registry("POST", uploads + query, body=b"").headers["Location"] for query in ("", "?digest-algorithm=sha512")]
-        wrong = [node.registry("POST", f"{uploads}?digest={sha512_of(other)}", body=content),
-                 *(node.registry("PUT", f"{location}?digest={sha512_of(other)}", body=content) for location in begun),
-                 put(node, sha512_of(other), image),
-                 node.registry("POST", f"{uploads}?digest=sha384:{'0' * 96}", body=content),
-                 put(node, "sha384:" + "0" * 96, image)]
-        for answer in wrong:
-            assert answer.status == 400 and answer.json()["errors"][0]["code"] == "DIGEST_INVALID", wrong
-        unknown = node.registry("POST", uploads + "?digest-algorithm=sha384", body=b"")
-        assert unknown.status == 400 and "expected sha256 or sha512" in unknown.body.decode(), unknown
-        assert statuses([node], "blobs", content) == statuses([node], "blobs", other) == statuses([node], "manifests", image) == {404}
+@pytest.mark.shared(profile=Cluster)
+def test_wrong_and_unknown_digests_are_refused_and_store_nothing(cluster, team):
+    node, repository = cluster.nodes[0], f"{team}/app"
+    content, other = f"what {team} sends".encode(), f"what {team} said".encode()
+    image = manifest(content, [])
+    uploads = f"/v2/{repository}/blobs/uploads/"
+    begun = [node.registry("POST", uploads + query, body=b"").headers["Location"] for query in ("", "?digest-algorithm=sha512")]
+    wrong = [node.registry("POST", f"{uploads}?digest={sha512_of(other)}", body=content),
+             *(node.registry("PUT", f"{location}?digest={sha512_of(other)}", body=content) for location in begun),
+             put(node, sha512_of(other), image, repository=repository),
+             node.registry("POST", f"{uploads}?digest=sha384:{'0' * 96}", body=content),
+             put(node, "sha384:" + "0" * 96, image, repository=repository)]
+    for answer in wrong:
+        assert answer.status == 400 and answer.json()["errors"][0]["code"] == "DIGEST_INVALID", wrong
+    unknown = node.registry("POST", uploads + "?digest-algorithm=sha384", body=b"")
+    assert unknown.status == 400 and "expected sha256 or sha512" in unknown.body.decode(), unknown
+    assert statuses([node], repository, "blobs", content) == statuses([node], repository, "blobs", other) == {404}
+    assert statuses([node], repository, "manifests", image) == {404}
 
 
 def test_an_index_may_lack_images_where_it_is_allowed_to(kraken):

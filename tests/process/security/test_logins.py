@@ -11,13 +11,17 @@ from pathlib import Path
 import pytest
 
 from tests.process.security.site import Issuer, Site, from_address, send
-from tests.support.harness import MockServer, digest_of, wait_for
+from tests.support.harness import Answer, MockServer, Production, digest_of, wait_for
 from tests.support.harness.access import basic, bearer
 from tests.support.harness.upstream import certificate
 
-pytestmark = pytest.mark.cluster(agents=0)
+
+def get(cluster: Production, target: str, headers: dict[str, str] | None = None) -> Answer:
+    """Without a client certificate."""
+    return cluster.nodes[0].registry("GET", target, headers=headers, tls=cluster.no_certificate)
 
 
+@pytest.mark.cluster(agents=0)
 def test_simultaneous_guesses_throttle_only_their_address(site: Site) -> None:
     connections = [site.connect(site.no_certificate) for _ in range(50)]
     assert site.get("/v2/", basic("alice") | from_address("192.0.2.1")).status == 200
@@ -28,6 +32,7 @@ def test_simultaneous_guesses_throttle_only_their_address(site: Site) -> None:
 
 
 @pytest.mark.sanitized
+@pytest.mark.cluster(agents=0)
 def test_kubernetes_discovery_scopes_and_removal(site: Site, tmp_path: Path) -> None:
     class ApiServer(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
@@ -67,20 +72,23 @@ def test_kubernetes_discovery_scopes_and_removal(site: Site, tmp_path: Path) -> 
     assert [site.get("/v2/", login).status for login in logins] == [401, 401]
 
 
-def test_uploads_and_digests_belong_to_their_team(site: Site) -> None:
-    sha512 = "sha512:" + hashlib.sha512(b"x").hexdigest()
-    absent = site.get(f"/digests/{sha512}", basic("bob"))
-    assert site.node.registry("POST", f"/v2/team-a/app/blobs/uploads/?digest={sha512}", body=b"x").status == 201
-    assert site.get(f"/digests/{sha512}", basic("bob")).body == absent.body
-    assert site.get(f"/digests/{sha512}", basic("alice")).status == 200
+@pytest.mark.shared
+def test_uploads_and_digests_belong_to_their_team(cluster: Production, team: str) -> None:
+    node, first, second = cluster.nodes[0], f"{team} x".encode(), f"{team} y".encode()
+    sha512 = "sha512:" + hashlib.sha512(first).hexdigest()
+    absent = get(cluster, f"/digests/{sha512}", basic("bob"))
+    assert node.registry("POST", f"/v2/team-a/{team}/blobs/uploads/?digest={sha512}", body=first).status == 201
+    assert get(cluster, f"/digests/{sha512}", basic("bob")).body == absent.body
+    assert get(cluster, f"/digests/{sha512}", basic("alice")).status == 200
 
-    upload = site.node.registry("POST", "/v2/team-a/app/blobs/uploads/").headers["Docker-Upload-UUID"]
+    upload = node.registry("POST", f"/v2/team-a/{team}/blobs/uploads/").headers["Docker-Upload-UUID"]
     for method in ("PATCH", "PUT"):
-        for user, team, status in (("bob", "b", 404), ("alice", "a", 200)):
-            target = f"/namespace/team-{team}%2Fapp/blobs/{digest_of(b'y')}/uploads/{upload}"
-            assert site.node.origin(method, target, body=b"y", headers=basic(user) | {"Content-Range": "0-1"}).status == status
+        for user, owner, status in (("bob", "b", 404), ("alice", "a", 200)):
+            target = f"/namespace/team-{owner}%2F{team}/blobs/{digest_of(second)}/uploads/{upload}"
+            assert node.origin(method, target, body=second, headers=basic(user) | {"Content-Range": f"0-{len(second)}"}).status == status
 
 
+@pytest.mark.cluster(agents=0)
 def test_buffered_bodies_share_one_budget(site: Site) -> None:
     def put(body: bytes) -> int:
         return site.node.registry("PUT", "/v2/team-a/app/manifests/v1", body=body).status
@@ -109,7 +117,9 @@ def test_buffered_bodies_share_one_budget(site: Site) -> None:
     assert site.node.resident_bytes(peak=True) - before < 40 << 20
 
 
-def test_client_text_stays_text(site: Site) -> None:
-    assert site.get("/v2/a%22,realm=%22x/tags/list").headers["WWW-Authenticate"].count("realm=") == 1
-    assert b"\x1b" not in site.get("/tags/a%1b%5b31m:v1", basic("bob")).body
-    assert "a\\x1b[31m" in site.cli("grant", "a\x1b[31m", "pull", "x").stderr
+@pytest.mark.shared
+def test_client_text_stays_text(cluster: Production) -> None:
+    assert get(cluster, "/v2/a%22,realm=%22x/tags/list").headers["WWW-Authenticate"].count("realm=") == 1
+    assert b"\x1b" not in get(cluster, "/tags/a%1b%5b31m:v1", basic("bob")).body
+    environment = {"KRAKEN_HOST": cluster.nodes[0].host, **cluster.cli_environment}
+    assert "a\\x1b[31m" in cluster.run_command(["grant", "a\x1b[31m", "pull", "x"], environment, input="", capture_output=True, timeout=60).stderr

@@ -1,5 +1,6 @@
 """What pulling an image of ordinary shape costs the nodes, and what it leaves alone."""
 
+import base64
 import json
 from concurrent.futures import ThreadPoolExecutor
 
@@ -34,17 +35,18 @@ def test_an_image_costs_few_requests_and_skipped_layers_are_not_fetched(cluster)
     assert second.metric("kr_p2p_received_bytes_total") == 900_000 + 180_000
 
 
-@pytest.mark.cluster(agents=1)
-def test_batches_keep_permissions_per_blob_and_reject_bad_input(cluster):
+@pytest.mark.shared
+def test_batches_keep_permissions_per_blob_and_reject_bad_input(cluster, team):
     node, agent = cluster.nodes[0], cluster.agents[0]
-    secret, own = node.push_blob(REPOSITORY, b"secret"), node.push_blob("team-b/app", b"own")
+    content = f"own of {team}".encode()
+    secret, own = node.push_blob(f"team-a/{team}", f"secret of {team}".encode()), node.push_blob(f"team-b/{team}", content)
     bob = cluster.issue_client("bob")  # a POST to the tracker needs a certificate
 
     def look_up(repository, body):
-        return request("POST", node.host, 15003, f"/namespace/{repository}%2Fapp/lookup", json.dumps(body), tls=bob)
+        return request("POST", node.host, 15003, f"/namespace/{repository}%2F{team}/lookup", json.dumps(body), tls=bob)
 
     wanted = {"digests": [secret, digest_of(b"absent"), own], "content_max": 100}
-    assert [blob["content"] for blob in look_up("team-b", wanted).json()["blobs"]] == ["b3du"]
+    assert [blob["content"] for blob in look_up("team-b", wanted).json()["blobs"]] == [base64.b64encode(content).decode()]
     assert look_up("team-a", wanted).status == 403
     for body in ([], {}, {"digests": [7]}, {"digests": ["sha256:0"]}):
         assert look_up("team-b", body).status == 400, body
@@ -55,17 +57,17 @@ def test_batches_keep_permissions_per_blob_and_reject_bad_input(cluster):
     def as_bob(target, **body):
         return request("POST", node.host, 15003, target, json.dumps({"peer": peer, **body}), tls=bob)
 
-    assert list(as_bob("/namespace/team-b%2Fapp/announce", image=own, capability=True, **wanted).json()["blobs"]) == [own]
-    assert as_bob("/namespace/team-a%2Fapp/announce", image=own, **wanted).status == 403
-    assert list(as_bob("/capabilities", namespaces=[REPOSITORY, "team-b/app"]).json()) == ["team-b/app"]
-    assert [as_bob(target, namespaces=[7]).status for target in ("/capabilities", "/namespace/team-b%2Fapp/announce")] == [400, 400]
+    assert list(as_bob(f"/namespace/team-b%2F{team}/announce", image=own, capability=True, **wanted).json()["blobs"]) == [own]
+    assert as_bob(f"/namespace/team-a%2F{team}/announce", image=own, **wanted).status == 403
+    assert list(as_bob("/capabilities", namespaces=[f"team-a/{team}", f"team-b/{team}"]).json()) == [f"team-b/{team}"]
+    assert [as_bob(target, namespaces=[7]).status for target in ("/capabilities", f"/namespace/team-b%2F{team}/announce")] == [400, 400]
 
-    layer = node.push_blob(REPOSITORY, random_bytes(200_000, 1))
-    agent.pull_blob(REPOSITORY, layer)
-    infohash = infohash_of(request("GET", node.host, 15003, f"/namespace/team-a%2Fapp/blobs/{layer}/metainfo").json())
+    layer = node.push_blob(f"team-a/{team}", random_bytes(200_000, team))
+    agent.pull_blob(f"team-a/{team}", layer)
+    infohash = infohash_of(request("GET", node.host, 15003, f"/namespace/team-a%2F{team}/blobs/{layer}/metainfo").json())
 
     def is_listed_as_seeder():
-        answer = request("POST", node.host, 15003, f"/announce/{infohash}", json.dumps({"digest": layer, "namespace": REPOSITORY, "peer": peer}))
+        answer = request("POST", node.host, 15003, f"/announce/{infohash}", json.dumps({"digest": layer, "namespace": f"team-a/{team}", "peer": peer}))
         return any(other["ip"] == agent.host and other["complete"] for other in answer.json()["peers"])
 
     wait_for(is_listed_as_seeder, 30, "the agent reports the layer")

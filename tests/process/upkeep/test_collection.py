@@ -74,30 +74,31 @@ def test_the_command_says_what_waits(kraken):
         assert "64 hexadecimal digits" in run(kraken, first, "explain", "sha256:12", code=1)
 
 
-def test_what_was_deleted_by_mistake_comes_back(kraken):
+@pytest.mark.shared(profile=Cluster)
+def test_what_was_deleted_by_mistake_comes_back(kraken, cluster, team):
     def repo(node, *words, code=0):
         done = subprocess.run([kraken, "repo", *words, "--host", node.host], capture_output=True, text=True, timeout=60, check=False)
         assert done.returncode == code, done
         return done.stdout if code == 0 else done.stderr
-    with Cluster(kraken) as cluster:
-        first, second, third = cluster.start().nodes
-        layer = random_bytes(100_000, 5)
-        manifest, _ = first.push_image("team/a", "v1", [layer])
-        other, _ = first.push_image("team/a", "other", [layer])
-        assert first.registry("PUT", "/v2/team/a/manifests/latest", body=second.pull_manifest("team/a", "v1").body).status == 201
-        assert first.registry("DELETE", "/v2/team/a/manifests/v1").status == 202
-        assert f"team/a:v1 ({manifest}), deleted" in repo(second, "deleted", "team/a")
-        assert f"Restored team/a:v1: {manifest}, tagged v1" in repo(second, "undelete", "team/a:v1")
 
-        delete_manifest(third, "team/a", manifest)
-        assert first.registry("PUT", "/v2/team/a/manifests/latest", body=first.pull_manifest("team/a", "other").body).status == 201
-        assert "v1" in repo(second, "undelete", f"team/a@{manifest}")
-        for node in cluster.nodes:
-            assert [digest_of(node.pull_manifest("team/a", tag).body) for tag in ("v1", "latest", manifest)] == [manifest, other, manifest]
-            assert node.pull_blob("team/a", digest_of(layer)) == layer
-        assert "team/a has no recently deleted tags" in repo(first, "deleted", "team/a")
-        assert "references " + other in repo(first, "undelete", "team/a:latest", code=1)
-        assert "tag team/a:v9 has no recent deletion to undo" in repo(first, "undelete", "team/a:v9", code=5)
+    first, second, third = cluster.nodes
+    layer = random_bytes(100_000, team)
+    manifest, _ = first.push_image(f"{team}/a", "v1", [layer])
+    other, _ = first.push_image(f"{team}/a", "other", [layer])
+    assert first.registry("PUT", f"/v2/{team}/a/manifests/latest", body=second.pull_manifest(f"{team}/a", "v1").body).status == 201
+    assert first.registry("DELETE", f"/v2/{team}/a/manifests/v1").status == 202
+    assert f"{team}/a:v1 ({manifest}), deleted" in repo(second, "deleted", f"{team}/a")
+    assert f"Restored {team}/a:v1: {manifest}, tagged v1" in repo(second, "undelete", f"{team}/a:v1")
+
+    delete_manifest(third, f"{team}/a", manifest)
+    assert first.registry("PUT", f"/v2/{team}/a/manifests/latest", body=first.pull_manifest(f"{team}/a", "other").body).status == 201
+    assert "v1" in repo(second, "undelete", f"{team}/a@{manifest}")
+    for node in cluster.nodes:
+        assert [digest_of(node.pull_manifest(f"{team}/a", tag).body) for tag in ("v1", "latest", manifest)] == [manifest, other, manifest]
+        assert node.pull_blob(f"{team}/a", digest_of(layer)) == layer
+    assert f"{team}/a has no recently deleted tags" in repo(first, "deleted", f"{team}/a")
+    assert "references " + other in repo(first, "undelete", f"{team}/a:latest", code=1)
+    assert f"tag {team}/a:v9 has no recent deletion to undo" in repo(first, "undelete", f"{team}/a:v9", code=5)
 
 
 class Images:
