@@ -59,7 +59,7 @@ def start_in(cluster: Cluster, places: Sequence[Place]) -> None:
     for process, place in zip(processes, places, strict=True):
         process.host, process.prefix = place.address, place.prefix
     for node in cluster.nodes:
-        node.environment["KRAKEN_OPEN"] = "true"  # the released binary refuses access.open
+        node.environment["KRAKEN_OPEN"] = "true"
     for process in processes:
         cluster.write_config(process)
     cluster.start()

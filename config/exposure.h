@@ -29,7 +29,6 @@ Result<> check_token(const NodeConfig& config);
 /// Ends a message for the owner of a cluster that may have been open so far.
 inline constexpr std::string_view kWayToOpen =
     "To let every host that reaches the node read, write and administer, set access.open: true, as in the line "
-    "`access: {open: true}`. Release 0.6.0 refuses that key, so while you may roll back, put `KRAKEN_OPEN=true` into "
-    "/etc/default/kraken instead";
+    "`access: {open: true}`";
 
 }  // namespace kraken::config

@@ -65,7 +65,7 @@ Error AdminSession::with_remedy(Error error, const http::Answer& answer) const {
   if (api::is_success(answer.status))
     return {Code::kProtocol,
             fmt::format(
-                "the server at {}:{} is not a kraken node of 0.6.0 or later ({}); check the address and port in --host",
+                "the server at {}:{} is not a kraken node of 0.7.0 or later ({}); check the address and port in --host",
                 node.host, node.port, error.detail)};
   if (answer.status == 412) return {Code::kConflict, answer.body};
   if (answer.status == 404 && answer.body.starts_with("404 page not found"))

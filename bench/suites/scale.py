@@ -105,7 +105,7 @@ def inventory(context: Context) -> Iterator[Figure]:
     """`kraken agents` with 15,000 agents, and what the nodes store about them."""
     count = context.options.agents
     traffic = {kind: {"ok": 0, "failed": 0} for kind in ("pulls", "pushes", "peers")}
-    health = {"uptime_s": 1, "traffic": traffic, "policy": "0" * 16, "version": "0.7.0", "zone": "eu-west-1a", "peer_port": 16001, "cache_bytes": 1 << 36}
+    health = {"uptime_s": 1, "traffic": traffic, "policy": "0" * 16, "version": "0.8.0", "zone": "eu-west-1a", "peer_port": 16001, "cache_bytes": 1 << 36}
     with Cluster(context.kraken) as cluster:
         settle(cluster.start())
 
@@ -118,7 +118,7 @@ def inventory(context: Context) -> Iterator[Figure]:
         def seconds(*options: str) -> float:
             start = time.monotonic()
             done = cluster.run("agents", *options)
-            assert done.returncode == 0 and f"0.7.0 ({count})" in done.stdout, done
+            assert done.returncode == 0 and f"0.8.0 ({count})" in done.stdout, done
             return time.monotonic() - start
 
         report_all()

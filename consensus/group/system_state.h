@@ -22,7 +22,7 @@
 namespace kraken::group {
 
 /// A cluster version stands for everything that nodes send each other and write to logs. Each release has its own.
-inline constexpr std::uint32_t kKnownVersion = 7;
+inline constexpr std::uint32_t kKnownVersion = 8;
 /// The lowest version that a peer must support, and at which a cluster serves.
 inline constexpr std::uint32_t kPreviousVersion = kKnownVersion - 1;
 /// Of a stored state or a handshake that names none, and of a node that has not joined.

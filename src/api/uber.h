@@ -113,8 +113,8 @@ inline constexpr struct Tracker {
   Typed<void, access::SecretVerdict, access::SecretReview> review_secret{route(kPost, "/access/secret", kAgent, kShow),
                                                                          {.body_bytes = 64 << 10, .pace = Pace::kHeld}};
   /// src/registry/auth/trust_list.h has the bodies of these two.
-  Typed<TrustQuery, VerbatimJson, std::string> trust{route(kPost, "/access/trust", kAgent, kShow),
-                                                     {.body_bytes = 64, .response_bytes = kLarge, .pace = Pace::kHeld}};
+  Typed<void, VerbatimJson, std::string> trust{route(kPost, "/access/trust", kAgent, kShow),
+                                               {.body_bytes = 64, .response_bytes = kLarge, .pace = Pace::kHeld}};
   Typed<void, VerbatimJson, std::string> trust_changes{
       route(kPost, "/access/trust/changes", kAgent, kShow),
       {.body_bytes = 4096, .response_bytes = kLarge, .pace = Pace::kHeld}};

@@ -5,7 +5,7 @@
 
 namespace kraken {
 
-/// The release version, such as "0.7.0".
+/// The release version, such as "0.8.0".
 std::string_view build_version();
 
 /// The abbreviated commit, with "-dirty" if tracked files had uncommitted changes; "unknown" outside a git checkout.

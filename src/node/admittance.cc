@@ -6,9 +6,7 @@
 #include "src/api/messages/admin.h"
 #include "src/api/registry.h"
 #include "src/base/events.h"
-#include "src/base/file.h"
 #include "src/base/log.h"
-#include "src/net/file_pool.h"
 #include "src/net/identity.h"
 #include "src/node/metadata/state/tables.h"
 #include "src/node/peers/nodes.h"
@@ -21,28 +19,6 @@ using metadata::kClosed;
 constexpr Duration kLookSoon = std::chrono::milliseconds(100);
 constexpr Duration kLookAgain = std::chrono::seconds(1);
 constexpr const char* kOpenMode = "open";
-constexpr const char* kLoginsMode = "on";
-
-std::filesystem::path last_mode_file(const config::NodeConfig& config) {
-  return std::filesystem::path(config.metadata.path) / "access-mode";
-}
-
-/// The access_mode with which this node last served during an upgrade; "" if it did not.
-Result<std::string> read_last_mode(const config::NodeConfig& config) {
-  constexpr std::uint64_t kModeBytesMax = 16;
-  auto mode = file::read_all(last_mode_file(config), kModeBytesMax);
-  if (!mode && mode.error().code == Code::kNotFound) return std::string();
-  return mode;
-}
-
-Result<> write_last_mode(const config::NodeConfig& config, bool is_upgrading) {
-  const std::filesystem::path path = last_mode_file(config);
-  if (is_upgrading) return file::replace(path, access_mode(config.access), 0600);
-  std::error_code error;
-  std::filesystem::remove(path, error);
-  if (error) return fail_errno(error.value(), path.string());
-  return {};
-}
 
 net::Task<peers::Responses<admin::PeerSummary>> ask_for_settings(const admin::StatusDeps& cluster) {
   admin::PeerSummary own{.settings = cluster.settings()};
@@ -70,24 +46,21 @@ Result<> unless_cancelled(Result<> step) {
 
 Result<> check_closed(const config::NodeConfig& config, const kv::View& store) {
   if (config.access.is_on() || config.access.open) return {};
-  KR_TRY(const std::string last_mode, read_last_mode(config));
   KR_TRY(const auto row, metadata::state::kSettings.get(store, metadata::kSystemShard, {kClosed.of()}));
-  return check_against_record(config.access, row.has_value() || last_mode == kLoginsMode);
+  return check_against_record(config.access, row.has_value());
 }
 
 std::string access_mode(const config::Access& access) {
-  if (access.is_on()) return kLoginsMode;
+  if (access.is_on()) return "on";
   return access.open ? kOpenMode : "off";
 }
 
 Admittance::Admittance(Deps deps, const kv::View& store, bool is_filling) : deps_(deps) {
-  const auto last_mode = read_last_mode(deps_.runtime.config);
-  has_switched_ = last_mode && !last_mode->empty() && (*last_mode == kLoginsMode) != has_logins();
   // An unreadable row is repaired from the other nodes, and read then.
   if (!deps_.followed.load(store, kClosed.prefix, [this](const auto&) { note_record(); })) return;
-  if (!last_mode || has_switched_) return;
   if (has_logins()) {
-    is_known_ = !is_filling && (is_closed_ || !deps_.client.is_upgrade_finished());
+    // While stored data waits for its migration, there may be no quorum, and operators must log in to see why.
+    is_known_ = !is_filling && (is_closed_ || !deps_.client.may_propose());
   } else {
     // The cluster may have been closed while this node was away. Nodes with logins then talk to it only over TLS.
     is_known_ = deps_.runtime.certificates->client() == nullptr;
@@ -104,17 +77,14 @@ void Admittance::share_rights() {
   });
 }
 
-net::Task<> Admittance::run(const admin::StatusDeps& cluster, std::vector<config::AccessRule> former_rules) {
+net::Task<> Admittance::run(const admin::StatusDeps& cluster) {
   const metadata::Settings settings = deps_.client.settings();
   net::WorkerScope& scope = *deps_.runtime.watching;
   scope.add(deps_.followed.follow(settings, kClosed.prefix, [this](const auto&) { note_record(); }));
-  if (has_logins()) {
-    has_former_rules_ = !former_rules.empty() && !has_switched_;  // an open cluster did not rely on them
-    deps_.runtime.gate->set_first_rules(has_former_rules_ ? std::move(former_rules) : access::rules_of_new_cluster());
-  }
+  if (has_logins()) deps_.runtime.gate->set_first_rules(access::rules_of_new_cluster());
 
   while (!is_known_) {
-    auto learned = co_await catch_up(cluster);
+    auto learned = co_await catch_up();
     if (learned) {
       is_known_ = true;
     } else {
@@ -124,10 +94,6 @@ net::Task<> Admittance::run(const admin::StatusDeps& cluster, std::vector<config
     }
   }
   if (has_logins()) share_rights();
-  const bool is_upgrading = !deps_.client.is_upgrade_finished();
-  const auto write = [this, is_upgrading] { return write_last_mode(deps_.runtime.config, is_upgrading); };
-  auto written = co_await deps_.runtime.pool->run(write);
-  KR_CO_CHECK(unless_cancelled(std::move(written)));
 
   if (has_logins() || access_.open)
     scope.add({.name = "access.record",
@@ -138,45 +104,23 @@ net::Task<> Admittance::run(const admin::StatusDeps& cluster, std::vector<config
 }
 
 /// A node with logins admits nobody before the record is on its own disk.
-net::Task<> Admittance::catch_up(const admin::StatusDeps& cluster) {
+net::Task<> Admittance::catch_up() {
   if (has_logins()) {
     KR_CO_CHECK(co_await close());
     KR_CO_CHECK(co_await deps_.policy.current());
+  } else {
+    // Data that still waits for its migration lacks the record even if its cluster is closed.
+    KR_CO_CHECK(deps_.client.may_propose());
   }
   KR_CO_CHECK(co_await deps_.followed.catch_up(deps_.client.settings(), kClosed.of()));
-  if (!has_logins() && !deps_.client.is_upgrade_finished()) co_return co_await await_nodes_with_logins(cluster);
   co_return check_against_record(access_, is_closed_);
 }
 
-/// Succeeds if a majority has responded, and none of them has logins.
-net::Task<> Admittance::await_nodes_with_logins(const admin::StatusDeps& cluster) {
-  KR_CO_TRY(auto answers, co_await ask_for_settings(cluster));
-  std::vector<std::string> not_open;
-  for (std::size_t i = 0; i < answers.values.size(); ++i)
-    if (answers.values[i].settings["access"] == kLoginsMode) not_open.push_back(answers.labels[i]);
-  KR_CO_CHECK(check_against_record(access_, !not_open.empty()));
-  set_not_open(not_open);
-  if (not_open.empty() && answers.values.size() > answers.errors.size()) co_return Result<>();
-  KR_CO_CHECK(co_await net::sleep_for(kLookAgain));
-  co_return fail(Code::kUnavailable, "other nodes may require logins");
-}
-
-void Admittance::set_not_open(std::vector<std::string> labels) {
-  const std::scoped_lock lock(mutex_);
-  not_open_ = std::move(labels);
-}
-
 net::Task<> Admittance::close() {
-  if (is_closed_) co_return Result<>();
-  const access::Gate& gate = *deps_.runtime.gate;
+  // Nothing can be written before the migration, which stores the record and the first rules itself.
+  if (is_closed_ || !deps_.client.may_propose()) co_return Result<>();
   const metadata::Settings settings = deps_.client.settings();
-  if (!deps_.client.is_upgrade_finished()) {
-    // Nodes of the previous release would drop both former rules when they see the first one stored.
-    const bool must_wait = has_former_rules_ && !gate.first_rules().empty();
-    if (must_wait || !deps_.followed.below(metadata::kOnlyRules.prefix).empty()) co_return Result<>();
-    co_return co_await gate.store_first_rules(settings);
-  }
-  KR_CO_CHECK(co_await gate.store_first_rules(settings));
+  KR_CO_CHECK(co_await deps_.runtime.gate->store_first_rules(settings));
   KR_CO_TRY(const bool is_first, co_await settings.put(kClosed.of(), "", std::uint64_t{0}));
   if (is_first) log::info("access.closed", "what=\"every node of this cluster now requires logins\"");
   co_return Result<>();
@@ -190,7 +134,10 @@ net::Task<> Admittance::reopen(const admin::StatusDeps& cluster) {
   for (std::size_t i = 0; i < answers.values.size(); ++i)
     if (answers.values[i].settings["access"] != kOpenMode) not_open.push_back(answers.labels[i]);
   for (const auto& [label, error] : answers.errors) not_open.push_back(label + " (no response)");
-  set_not_open(not_open);
+  {
+    const std::scoped_lock lock(mutex_);
+    not_open_ = not_open;
+  }
   if (!not_open.empty()) co_return Result<>();
   KR_CO_TRY(const bool is_first, co_await deps_.client.settings().erase(kClosed.of(), record.front().revision));
   if (!is_first) co_return Result<>();
@@ -213,12 +160,14 @@ bool Admittance::admits() const {
 std::string Admittance::why_not_admitting() const {
   if (admits()) return {};
   if (has_logins()) return "users and permissions are not loaded yet";
-  const std::scoped_lock lock(mutex_);
-  if (!is_closed_ && not_open_.empty())
-    return "this node has no logins, and needs a quorum to learn whether its cluster requires them";
+  if (!is_closed_ && !deps_.client.may_propose())
+    return "this node has no logins, and cannot tell yet whether its cluster requires them; /readyz on its admin port "
+           "says what it waits for";
+  if (!is_closed_) return "this node has no logins, and needs a quorum to learn whether its cluster requires them";
   if (!access_.open)
     return "the cluster now requires logins, and this node has none; restart it with the `access` section of the "
            "other nodes";
+  const std::scoped_lock lock(mutex_);
   return fmt::format("the cluster requires logins until every node runs with access.open: true; waiting for {}",
                      not_open_.empty() ? "a quorum" : fmt::format("{}", fmt::join(not_open_, ", ")));
 }

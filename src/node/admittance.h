@@ -4,7 +4,6 @@
 // With logins, a node writes that record, and gives its gate the stored users and permissions.
 // Without them, it serves no client while the record exists or may exist. It removes the record once every member has
 // `access.open`. Meanwhile it keeps voting and serving other nodes, so that the nodes can be restarted one at a time.
-// Until an upgrade is finished there is no record. A node then goes by how it last served, and by the other nodes.
 // Threads: any; `run` on the runtime's `watching` scope.
 
 #include <atomic>
@@ -41,9 +40,8 @@ class Admittance {
   Admittance(Deps deps, const kv::View& store, bool is_filling);
 
   /// Ends once the node knows the record, and leaves workers that follow it.
-  /// kDenied: the cluster turned out to be closed, and the node must exit. `former_rules` are
-  /// those that nodes of the previous release apply without storing them. REQUIRES: the node has joined.
-  net::Task<> run(const admin::StatusDeps& cluster, std::vector<config::AccessRule> former_rules);
+  /// kDenied: the cluster turned out to be closed, and the node must exit. REQUIRES: the node has joined.
+  net::Task<> run(const admin::StatusDeps& cluster);
 
   /// Whether a reload may take `access`.
   Result<> check(const config::Access& access) const;
@@ -62,9 +60,7 @@ class Admittance {
   void note_record();
   /// From now on, the gate gets the rights of each snapshot.
   void share_rights();
-  void set_not_open(std::vector<std::string> labels);
-  net::Task<> catch_up(const admin::StatusDeps& cluster);
-  net::Task<> await_nodes_with_logins(const admin::StatusDeps& cluster);
+  net::Task<> catch_up();
   net::Task<> close();
   net::Task<> reopen(const admin::StatusDeps& cluster);
 
@@ -72,8 +68,6 @@ class Admittance {
   const config::Access& access_ = deps_.runtime.config.access;
   std::atomic<bool> is_closed_{false};
   std::atomic<bool> is_known_{false};  // this node's rows are recent enough to go by
-  bool has_former_rules_ = false;      // only `run` uses it
-  bool has_switched_ = false;          // logins were turned on or off during an upgrade; set by the constructor
   mutable std::mutex mutex_;
   std::vector<std::string> not_open_;  // labels; guarded by mutex_
 };

@@ -43,8 +43,9 @@ Result<> Metadata::open() {
   KR_TRY(shards, metadata::Shards::make(config_.raft.shards));
   KR_CHECK(open_store());
   // If the store cannot tell yet, `admit` decides.
-  for (const Result<>& checked : {check_owner(config_, runtime_.label, *store), check_closed(config_, *store),
-                                  migrations::check_rules(config_.access, *store)}) {
+  for (const Result<>& checked :
+       {check_owner(config_, runtime_.label, *store), check_closed(config_, *store),
+        migrations::check_logins_kept(config_, *store), migrations::check_rules(config_.access, *store)}) {
     if (checked || checked.error().code != Code::kDenied) continue;
     refuse_(checked.error());
     return checked;
@@ -191,22 +192,13 @@ void Metadata::note_pause(const std::vector<metadata::Setting>& /*changes*/) {
 net::Task<> Metadata::admit(const admin::StatusDeps& cluster) {
   constexpr Duration kLook = std::chrono::milliseconds(100);
   while (groups->ring()->epoch == 0) KR_CO_CHECK(co_await net::sleep_for(kLook));
-  std::vector<config::AccessRule> former_rules;
-  if (!client->is_upgrade_finished() && !config_.access.is_implied && !config_.tls.is_generated)
-    former_rules = migrations::default_rules();
-  Result<> verdict = check_rules(config_.access);
-  for (; !verdict && verdict.error().retryable(); verdict = check_rules(config_.access))
+  Result<> verdict = migrations::check_rules(config_.access, *store);
+  for (; !verdict && verdict.error().retryable(); verdict = migrations::check_rules(config_.access, *store))
     KR_CO_CHECK(co_await net::sleep_for(kLook));
   if (verdict) verdict = co_await runtime_.ensure_administrator(client->settings());
-  if (verdict) verdict = co_await admittance->run(cluster, std::move(former_rules));
+  if (verdict) verdict = co_await admittance->run(cluster);
   if (!verdict && verdict.error().code == Code::kDenied) refuse_(verdict.error());
   co_return verdict;
-}
-
-Result<> Metadata::check_rules(const config::Access& access) const {
-  const bool is_founder = started_empty && groups->ring()->epoch == 1;
-  if (is_founder || client->is_upgrade_finished()) return {};
-  return migrations::check_rules(access, *store);
 }
 
 std::string_view Metadata::why_deletion_waits() const {

@@ -55,8 +55,6 @@ class Metadata final : private metadata::state::Observer, private metadata::Clus
 
   /// Also reports the shards that this node already leads. The listener must live until stop().
   void set_listener(ShardListener* listener);
-  /// kDenied if a rule would allow more than it did before the upgrade. kUnavailable if that is not known yet.
-  Result<> check_rules(const config::Access& access) const;
   /// Whom the upgrade of the stored data waits for. Empty if nobody, or if this node has not joined.
   std::string why_not_upgraded() const;
   /// Empty unless an upgrade has left it to the operator to start garbage collection.

@@ -37,6 +37,7 @@ Result<> check_directory(const config::NodeConfig& config) {
   KR_TRY(const auto applied, group::load_system_state(**store));
   if (!applied) return {};  // the node checks when it joins
   KR_CHECK(check_closed(config, **store));
+  KR_CHECK(migrations::check_logins_kept(config, **store));
   return migrations::check_rules(config.access, **store);
 }
 
@@ -78,6 +79,10 @@ class Node::Impl {
     health = std::make_unique<Health>(*runtime, *membership, *external, *metadata, *storage, *jobs);
     KR_TRY(servers, open_part<Servers>(*runtime, *membership, *external, *metadata, *storage, *jobs, *swarm, *health));
     migrations = std::make_unique<migrations::Runner>(migrations::Deps{
+        .config = runtime->config,
+        .pool = *runtime->pool,
+        .nodes = metadata->nodes,
+        .own_settings = servers->status().settings,
         .groups = *metadata->groups,
         .port = *metadata->port,
         .client = *metadata->client,
@@ -134,7 +139,7 @@ Node::~Node() = default;
 Result<void> Node::start() { return impl_->start(); }
 Result<> Node::check_rules(const config::Access& access) const {
   KR_CHECK(impl_->metadata->admittance->check(access));
-  return impl_->metadata->check_rules(access);
+  return migrations::check_rules(access, *impl_->metadata->store);
 }
 std::string Node::not_ready() const { return impl_->health->not_ready(); }
 std::string Node::takes_no_pushes() const { return impl_->health->takes_no_pushes(); }

@@ -76,10 +76,8 @@ class Servers {
   std::unique_ptr<preheat::Service> preheat_;
   http::ClientOutcomes outcomes_;
   std::unique_ptr<PauseRelay> pause_relay_;
-  const peers::Agents agents_{{.nodes = metadata_.nodes,
-                               .client = *runtime_.client,
-                               .own = [this] { return swarm_.inventory.own(); },
-                               .finish_ends_plaintext = swarm_.encrypts_after_rollout()}};
+  const peers::Agents agents_{
+      {.nodes = metadata_.nodes, .client = *runtime_.client, .own = [this] { return swarm_.inventory.own(); }}};
   admin::StatusDeps status_;
   std::unique_ptr<teams::Context> teams_;
   std::unique_ptr<http::Server> admin_server_;

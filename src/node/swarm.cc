@@ -24,6 +24,12 @@ p2p::Tuning tuning_of(const config::Scheduler& scheduler) {
   return tuning;
 }
 
+p2p::Encryption::Mode encryption_of(const Runtime& runtime) {
+  const std::string& setting = runtime.config.p2p.encryption;
+  const bool is_required = setting == "auto" ? runtime.gate != nullptr : setting == "on";
+  return is_required ? p2p::Encryption::Mode::kRequired : p2p::Encryption::Mode::kOff;
+}
+
 PullTotals own_pull_totals() {
   const auto sum = [](const char* name) { return static_cast<std::uint64_t>(metrics::sum_of(name)); };
   return {.upstream_bytes = sum("kraken_blobs_refreshed_bytes_total") + sum("kraken_blobs_passed_through_bytes_total"),
@@ -38,8 +44,7 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
                  .pool = *runtime.pool,
                  .file = std::filesystem::path(runtime.config.metadata.path) / "agents.json",
                  .counters = own_pull_totals}),
-      config_(runtime.config),
-      encrypts_after_rollout_(config_.p2p.encryption == "auto" && runtime.gate != nullptr),
+      encryption_(encryption_of(runtime)),
       membership_(membership),
       metadata_(metadata),
       scope_(runtime.workers, runtime.loops->next().executor()) {
@@ -93,13 +98,6 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
   scope_.add({.name = "zones",
               .step = [this] { return learn_zones(); },
               .pause = [last = Duration()]() mutable { return jittered(last = kZonePolls.next(last)); }});
-}
-
-p2p::Encryption::Mode Swarm::encryption() const {
-  using enum p2p::Encryption::Mode;
-  if (!encrypts_after_rollout_) return config_.p2p.encryption == "on" ? kRequired : kOff;
-  const bool knows_version = metadata_.groups->ring()->epoch != 0;
-  return knows_version && !metadata_.client->is_upgrade_finished() ? kPreferred : kRequired;
 }
 
 /// A node that does not respond is no failure here, because `status` reports it.

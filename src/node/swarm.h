@@ -19,9 +19,7 @@ struct Swarm {
   Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Storage& storage);
   net::Task<void> reload(const config::NodeConfig& config);
 
-  /// Under p2p.encryption `auto`, with authentication: peers may still dial in plaintext until the rollout is finished.
-  bool encrypts_after_rollout() const { return encrypts_after_rollout_; }
-  p2p::Encryption::Mode encryption() const;
+  p2p::Encryption::Mode encryption() const { return encryption_; }
 
   tracker::Agents agents;
   tracker::Inventory inventory;
@@ -37,8 +35,7 @@ struct Swarm {
  private:
   net::Task<void> learn_zones();
 
-  const config::NodeConfig& config_;
-  const bool encrypts_after_rollout_;
+  const p2p::Encryption::Mode encryption_;
   Membership& membership_;
   Metadata& metadata_;
   net::WorkerScope scope_;

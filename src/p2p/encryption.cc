@@ -5,13 +5,9 @@
 
 namespace kraken::p2p {
 
-std::string_view Encryption::name_of(Mode value) {
-  return value == Mode::kOff ? "off" : value == Mode::kPreferred ? "preferred" : "required";
-}
+std::string_view Encryption::name_of(Mode value) { return value == Mode::kOff ? "off" : "required"; }
 
-Encryption::Mode Encryption::mode_named(std::string_view name) {
-  return name == "off" ? Mode::kOff : name == "preferred" ? Mode::kPreferred : Mode::kRequired;
-}
+Encryption::Mode Encryption::mode_named(std::string_view name) { return name == "off" ? Mode::kOff : Mode::kRequired; }
 
 net::Task<void> Encryption::dialled(net::Stream& stream, PeerInfo peer) const {
   if (!dials_with_tls()) co_return Result<>{};
@@ -35,9 +31,8 @@ net::Task<void> Encryption::accepted(net::Stream& stream) const {
 
 Result<> Encryption::check_plaintext(const net::Stream& stream) const {
   if (stream.has_tls() || mode() != Mode::kRequired) return {};
-  return fail(
-      Code::kDenied,
-      "the peer connected without TLS; upgrade it and remove its `p2p.encryption: off`, or set that on the nodes");
+  return fail(Code::kDenied,
+              "the peer connected without TLS; remove its `p2p.encryption: off`, or set that on the nodes");
 }
 
 }  // namespace kraken::p2p

@@ -19,8 +19,7 @@ namespace kraken::p2p {
 
 struct Encryption {
   enum class Mode : std::uint8_t {
-    kOff,        // dials without TLS
-    kPreferred,  // dials with TLS, and still accepts plaintext: during an upgrade
+    kOff,  // dials without TLS
     kRequired,
   };
   /// As nodes tell it to agents. An unknown name is kRequired.

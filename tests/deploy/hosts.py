@@ -73,11 +73,11 @@ def boot(sandbox, deb, count, ipv6=False):
 
 
 def add_released_package(sandbox, deb):
-    """Today's package with the binary of 0.6.0."""
+    """Today's package with the binary of 0.7.0."""
     sandbox.run(f"""mkdir dist; cp {deb} dist; dpkg-deb -R {deb} old
         mv {released_binary(str(sandbox.directory))} old/usr/bin/kraken
         patchelf --set-rpath '$ORIGIN/../lib/kraken' old/usr/bin/kraken
-        sed -i 's/^Version: .*/Version: 0.6.0+git1.{LATEST}/' old/DEBIAN/control
+        sed -i 's/^Version: .*/Version: 0.7.0+git1.{LATEST}/' old/DEBIAN/control
         dpkg-deb -Zgzip -z1 -b old dist""")
     sandbox.environment["PACKAGE_DIR"] = "dist"
 

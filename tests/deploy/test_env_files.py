@@ -111,9 +111,8 @@ def test_an_open_cluster_says_so_and_lists_its_load_balancers(from_env, tmp_path
 
 
 def test_the_latest_release_accepts_the_files_of_a_rollback(from_env, tmp_path):
-    (tmp_path / "kraken_0.6.0_amd64.deb").touch()
-    from_env("CLUSTER_NODE_1=a\nAGENT_HOSTS=a\nKRAKEN_VERSION=0.6.0\nPACKAGE_DIR=.")
-    assert (tmp_path / "out/node/a/variables").read_text() == "KRAKEN_OPEN='true'\n"
+    (tmp_path / "kraken_0.7.0_amd64.deb").touch()
+    from_env("CLUSTER_NODE_1=a\nAGENT_HOSTS=a\nKRAKEN_VERSION=0.7.0\nPACKAGE_DIR=.")
     released = released_binary(str(tmp_path))
     for role in ("node", "agent"):
         subprocess.run([released, "config", "check", "--kind", role, tmp_path / f"out/{role}/a/files/{role}.yaml"], check=True)
@@ -125,10 +124,10 @@ def test_agents_reserve_a_fifth_of_the_disk_and_keep_strict_tags(from_env, tmp_p
     assert "tags" not in rendered(tmp_path, "agent")["agent"]
 
 
-def test_a_release_before_0_6_is_refused(from_env, tmp_path):
+def test_a_release_before_0_7_is_refused(from_env, tmp_path):
     (tmp_path / "kraken_0.0.1+git1.0123abc_amd64.deb").touch()
     for wanted in ("0.0.1", "0123abc", "v0.0.2"):
-        assert "before 0.6.0" in from_env(f"CLUSTER_NODE_1=a\nKRAKEN_VERSION={wanted}\nPACKAGE_DIR=.", code=3)
+        assert "before 0.7.0" in from_env(f"CLUSTER_NODE_1=a\nKRAKEN_VERSION={wanted}\nPACKAGE_DIR=.", code=3)
 
 
 def test_one_line_lists_the_mirrors_and_old_names_stay(from_env, tmp_path):

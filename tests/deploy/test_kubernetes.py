@@ -74,7 +74,7 @@ def test_install_grow_lose_a_volume_and_uninstall(sandbox, image):
     assert "which is still in the ring" in run("helm rollback kraken 1", code=1)
     run("helm rollback kraken 2")  # ends the pending one
     assert "formt" in run(f"{UPGRADE} node.config.log.formt=json", code=1)
-    assert "formt" not in run("kubectl get configmap kraken-node-0.7.0 -o yaml")
+    assert "formt" not in run("kubectl get configmap kraken-node-0.8.0 -o yaml")
     run(f"{UPGRADE} runtime.registries={{quay.io}}")
     sandbox.wait("test -e /etc/containerd/certs.d/quay.io/hosts.toml")
     assert run(CONTAINERS) == containers != ""
@@ -119,20 +119,20 @@ def test_the_latest_release_is_upgraded_with_its_values(sandbox, image):
     start_kubernetes(sandbox, image)
     sandbox.run(f"""mkdir root; tar -C root -xf $(ls -Sd {image}/blobs/sha256/* | sed -n 1p)
         mv {released_binary(str(sandbox.directory))} root/usr/bin/kraken; patchelf --set-rpath /usr/lib/kraken root/usr/bin/kraken
-        python3 {ROOT}/packaging/image.py --root root --to old --tag 1 --version 0.6.0 --seconds 0; git -C {ROOT} archive {LATEST} deploy/helm | tar -x""")
+        python3 {ROOT}/packaging/image.py --root root --to old --tag 1 --version 0.7.0 --seconds 0; git -C {ROOT} archive {LATEST} deploy/helm | tar -x""")
     kubernetes.load(sandbox, "old", "localhost/old")
     sandbox.run("helm install kraken deploy/helm --set image=localhost/old:1,runtime.registries={quay.io} --wait")
     sandbox.wait("test -e /etc/containerd/certs.d/quay.io/hosts.toml")
     assert "share the worker sandbox" in sandbox.run(f"helm upgrade kraken {CHART} --set image=localhost/kraken:1", code=1)
     sandbox.run("""kubectl patch statefulset kraken -p '{"spec": {"updateStrategy": {"rollingUpdate": {"partition": 2}}}}'""")
     sandbox.run(f"{UPGRADE} image=localhost/kraken:1; kubectl rollout status statefulset/kraken; kubectl delete pod kraken-0")
-    sandbox.wait("kubectl wait --for condition=Ready pod/kraken-0; kubectl exec kraken-0 -- kraken version | grep 0.6.0")
+    sandbox.wait("kubectl wait --for condition=Ready pod/kraken-0; kubectl exec kraken-0 -- kraken version | grep 0.7.0")
     sandbox.run("""kubectl patch statefulset kraken -p '{"spec": {"updateStrategy": {"rollingUpdate": {"partition": 0}}}}'""")
     sandbox.run("kubectl rollout status statefulset/kraken")
     sandbox.wait("grep Upstream-Only /etc/containerd/certs.d/quay.io/hosts.toml")
     sandbox.run("helm test kraken")
     sandbox.run(f"{UPGRADE} image=localhost/kraken:1")
-    assert "kraken-node-0.6.0" not in sandbox.run("kubectl get configmaps -o name")
+    assert "kraken-node-0.7.0" not in sandbox.run("kubectl get configmaps -o name")
 
 
 def test_a_stopped_cluster_is_upgraded_with_its_data(sandbox, image):

@@ -46,16 +46,16 @@ def test_upgrade_interruptions_and_rollback(sandbox, deb):
     write_env(sandbox, nodes, [agent])
 
     def old_nodes():
-        return [node["version"] for node in status(sandbox)["nodes"]].count("0.6.0")
+        return [node["version"] for node in status(sandbox)["nodes"]].count("0.7.0")
 
     sandbox.run(f"KRAKEN_VERSION={LATEST} timeout -s KILL 3 {DEPLOY}; exit", code=137)
     sandbox.run(f"KRAKEN_VERSION={LATEST} {DEPLOY}")
     assert old_nodes() == 3
     with losing_no_request(sandbox, nodes):
         assert "kraken rollout finish" in sandbox.run(DEPLOY)
-        assert old_nodes() == 0 and "0.6.0" not in agent.run("kraken version")
-        sandbox.run(f"KRAKEN_VERSION=0.6.0 {DEPLOY}")
-        assert old_nodes() == 3 and "0.6.0" in agent.run("kraken version")
+        assert old_nodes() == 0 and "0.7.0" not in agent.run("kraken version")
+        sandbox.run(f"KRAKEN_VERSION=0.7.0 {DEPLOY}")
+        assert old_nodes() == 3 and "0.7.0" in agent.run("kraken version")
 
         interruptions = 0
         while (result := sandbox.attempt(f"timeout -s KILL {0.5 * 1.5**interruptions} {DEPLOY} &>interrupted.log; exit")).returncode == 137:
@@ -70,16 +70,16 @@ def test_upgrade_interruptions_and_rollback(sandbox, deb):
         sandbox.run(DEPLOY)
         assert [node.main_pid() for node in nodes[1:]] == pids
     nodes[0].run("sudo kraken rollout finish")
-    assert "cannot go back" in sandbox.run(f"KRAKEN_VERSION=0.6.0 {DEPLOY}", code=1)
+    assert "cannot go back" in sandbox.run(f"KRAKEN_VERSION=0.7.0 {DEPLOY}", code=1)
 
 
 def test_an_open_cluster_is_upgraded_and_rolled_back(sandbox, deb):
     node, agent = boot(sandbox, deb, 2)
     add_released_package(sandbox, deb)
     write_env(sandbox, [node], [agent], NODE_CONFIG="quick.yaml", ENABLE_TLS="false", ENABLE_AUTH="false")
-    for version in ("0.6.0", "", "0.6.0"):
+    for version in ("0.7.0", "", "0.7.0"):
         assert "The cluster is open" in sandbox.run(f"KRAKEN_VERSION={version} {DEPLOY}")
-        assert ("0.6.0" in node.run("kraken version")) == bool(version)
+        assert ("0.7.0" in node.run("kraken version")) == bool(version)
 
 
 def test_a_stopped_cluster_is_upgraded_with_its_data(sandbox, deb):
@@ -108,7 +108,7 @@ def test_a_cluster_at_a_lower_version_is_upgraded_one_node_at_a_time(sandbox, de
     restore(sandbox, nodes)
     add_released_package(sandbox, deb)
     write_env(sandbox, nodes, NODE_CONFIG="quick.yaml")
-    sandbox.run(f"NODE_CONFIG=widened.yaml KRAKEN_VERSION={LATEST} {DEPLOY}")
+    sandbox.run(f"KRAKEN_VERSION={LATEST} {DEPLOY}")
     assert status(sandbox)["rollout"]["version"] < RELEASES[LATEST]
     pids = [node.main_pid() for node in nodes]
     output = sandbox.run(f"NODE_CONFIG=widened.yaml {DEPLOY}", code=1)

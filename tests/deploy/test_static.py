@@ -66,8 +66,8 @@ def test_the_chart_takes_the_usual_values():
     assert {"name": "backups"} in pod["volumes"] and {"name": "backups"} in pod["containers"][0]["volumeMounts"]
     assert pod["topologySpreadConstraints"][0]["topologyKey"] == "topology.kubernetes.io/zone"
     assert made["Service", ""]["spec"]["ports"][0]["port"] == 443
-    assert "example.org" in yaml.safe_load(made["ConfigMap", "-node-0.7.0"]["data"]["node.yaml"])["registry"]["names"]
-    assert yaml.safe_load(made["ConfigMap", "-agent-0.7.0"]["data"]["agent.yaml"])["store"].items() >= {"size": "10GiB", "reserve": "20%"}.items()
+    assert "example.org" in yaml.safe_load(made["ConfigMap", "-node-0.8.0"]["data"]["node.yaml"])["registry"]["names"]
+    assert yaml.safe_load(made["ConfigMap", "-agent-0.8.0"]["data"]["agent.yaml"])["store"].items() >= {"size": "10GiB", "reserve": "20%"}.items()
     assert {("Ingress", ""), ("ResourceQuota", "")} <= set(made) and ("DaemonSet", "-cleanup") not in made
 
 
@@ -95,7 +95,7 @@ def test_nodes_need_workers_of_their_own_unless_that_is_turned_off():
         made = resources(values)
         assert list(made["StatefulSet", ""]["spec"]["template"]["spec"]["affinity"]["podAntiAffinity"]) == [f"{kind}DuringSchedulingIgnoredDuringExecution"]
         assert ("--own-workers" in made["Job", "-check"]["spec"]["template"]["spec"]["containers"][0]["args"]) == (kind == "required")
-        assert "tags" not in yaml.safe_load(made["ConfigMap", "-agent-0.7.0"]["data"]["agent.yaml"])["agent"]
+        assert "tags" not in yaml.safe_load(made["ConfigMap", "-agent-0.8.0"]["data"]["agent.yaml"])["agent"]
 
 
 def test_the_chart_admits_pods_by_network_or_service_account():
@@ -103,8 +103,8 @@ def test_the_chart_admits_pods_by_network_or_service_account():
     made = resources(
         f"podAccess.trustedNetworks={{10.244.0.0/16}},{account}.namespace=ml,{account}.name=vllm,{account}.repositories={{hf/**}},node.config.access.issuers[0].issuer=own"
     )
-    assert yaml.safe_load(made["ConfigMap", "-agent-0.7.0"]["data"]["agent.yaml"])["agent"]["trusted_networks"] == ["10.244.0.0/16"]
-    access = yaml.safe_load(made["ConfigMap", "-node-0.7.0"]["data"]["node.yaml"])["access"]
+    assert yaml.safe_load(made["ConfigMap", "-agent-0.8.0"]["data"]["agent.yaml"])["agent"]["trusted_networks"] == ["10.244.0.0/16"]
+    access = yaml.safe_load(made["ConfigMap", "-node-0.8.0"]["data"]["node.yaml"])["access"]
     kubernetes, own = access["issuers"]
     assert own == {"issuer": "own"} and kubernetes["claims"] == {"sub": ["system:serviceaccount:ml:vllm"]}
     assert {"repositories": ["hf/**"], "to": [f"user:{kubernetes['issuer']}/system:serviceaccount:ml:vllm"], "may": ["pull"]} in access["rules"]
@@ -131,7 +131,7 @@ def test_the_chart_takes_a_companys_names_labels_and_proxies():
     assert pod["affinity"] == made["DaemonSet", "images-cleanup"]["spec"]["template"]["spec"]["affinity"] == {"nodeAffinity": {"x": "y"}}
     assert pod["hostPID"] and "--restart" in pod["containers"][1]["args"]
     assert {"name": "NO_PROXY", "value": ".svc,.cluster.local,a,b"} in made["StatefulSet", "images"]["spec"]["template"]["spec"]["containers"][0]["env"]
-    assert yaml.safe_load(made["ConfigMap", "images-node-0.7.0"]["data"]["node.yaml"])["http"] == {"trusted_proxies": ["10.1.0.0/16"]}
+    assert yaml.safe_load(made["ConfigMap", "images-node-0.8.0"]["data"]["node.yaml"])["http"] == {"trusted_proxies": ["10.1.0.0/16"]}
 
 
 def test_only_the_container_that_restarts_the_runtime_is_unconfined():

@@ -3,6 +3,7 @@
 import hashlib
 import json
 import re
+import shutil
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -20,7 +21,12 @@ class Archive(Cluster):
         super().__init__(kraken, nodes=0, subnet=ReleasedSubnet())
         try:
             self.kept = unpack(self.folder, name)
-            self.settings = merged(parse_yaml(Path(self.folder, "node.yaml").read_text()), settings)
+            self.settings = parse_yaml(Path(self.folder, "node.yaml").read_text())
+            secured = Path(self.folder, "secured-node.yaml")  # of a cluster that has generated its CA, and requires logins
+            if secured.exists():
+                self.settings |= parse_yaml(secured.read_text())
+                del self.settings["extends"]
+            self.settings = merged(self.settings, settings)
             self.shards = self.settings.get("raft", {}).get("shards", 128)
             for endpoint in self.settings.get("notifications", {}).get("endpoints", []):
                 endpoint |= {"url": f"http://{self.subnet.prefix}.21:{webhook.PORT}/", "headers": {"Authorization": ["Bearer word"]}}
@@ -28,6 +34,9 @@ class Archive(Cluster):
             self.backend.host, self.backend.root = f"{self.subnet.prefix}.21", f"{self.folder}/testfs21"
             self.cleanup.callback(self.backend.stop)
             self.populate(3, 0)
+            if secured.exists():
+                shutil.copytree(f"{self.folder}/node0/tls", f"{self.folder}/pki", dirs_exist_ok=True)
+                self.act_as_root()
         except BaseException:
             self.close()
             raise
@@ -45,14 +54,18 @@ class Archive(Cluster):
             self.write_config(node)
 
     def secure(self) -> None:
-        """Turns TLS on. Requests and commands use the certificate of the client `root`."""
+        """Turns TLS on, with a new CA."""
         self.certify()
+        self.configure(tls={"dir": f"{self.folder}/pki/${{NAME}}"})
+        self.act_as_root()
+
+    def act_as_root(self) -> None:
+        """From now on, requests and commands use a certificate of the client `root`."""
         root = self.issue_client("root")
         for node in self.nodes:
             SECURE[node.host] = root
             self.cleanup.callback(SECURE.pop, node.host)
         self.cli_environment = {"KRAKEN_CA": f"{self.folder}/pki/ca.crt", "KRAKEN_CERT": f"{self.folder}/pki/root"}
-        self.configure(tls={"dir": f"{self.folder}/pki/${{NAME}}"})
 
     def kill(self) -> None:
         """Signals all nodes before it waits for one."""

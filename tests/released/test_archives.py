@@ -7,12 +7,11 @@ import shutil
 import signal
 import time
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from tests.released.archive import Archive, pull_whole
-from tests.released.test_upgrade import replace, roll_under_load
+from tests.released.test_upgrade import roll_under_load
 from tests.support.harness import SLACK, Cluster, Node, digest_of, request, wait_for
 from tests.support.harness.disks import blobs_on_disk
 from tests.support.harness.health import status_of
@@ -148,25 +147,6 @@ def test_the_first_collection_waits_for_an_operator(kraken: str, archive: str) -
         assert "paused" not in site.start().command("gc", "status")
 
 
-def test_nodes_of_the_latest_release_do_not_collect_during_the_pause(kraken: str, tmp_path: Path) -> None:
-    old = released_binary(str(tmp_path))
-    with Archive(old, INDEX, gc={"hold": "1h", "grace": "1s"}) as site:
-
-        def waiting() -> dict[str, Any]:
-            return json.loads(site.command("gc", "status", "-o", "json", "--host", site.nodes[1].host))["waiting"]
-
-        def is_postponed() -> bool:
-            garbage = waiting()
-            return garbage["blobs"] == len(site.kept["garbage"]) and garbage["next_s"] > 365 * 86400
-
-        replace(site, site.start().nodes[:1], kraken)
-        wait_for(is_postponed, 60, "a node of the latest release sees no collection coming", interval=0.2)
-        replace(site, site.nodes[:1], old)
-        assert is_postponed(), "also after a rollback"
-        site.command("gc", "run")
-        assert waiting()["next_s"] <= 3600
-
-
 @pytest.mark.parametrize(("archive", "step"), [(INDEX, "raised"), (INDEX, "walk"), (ELSEWHERE, "elsewhere"), ("a5d0580", "usage")])
 def test_a_migration_resumes_after_all_nodes_are_killed(kraken: str, archive: str, step: str) -> None:
     words = ["migration.raised"] if step == "raised" else ["migration.done", f"name={step} "]
@@ -265,13 +245,13 @@ def test_inspect_and_offline_repair_read_an_unraised_directory(kraken: str) -> N
         site.start().check_promises()
 
 
-@pytest.mark.parametrize("release", [LATEST, "a5d0580", pytest.param("97493ef", marks=pytest.mark.long)])
+@pytest.mark.parametrize("release", [LATEST, "863d2d4", pytest.param("a5d0580", marks=pytest.mark.long)])
 def test_the_latest_release_is_upgraded_and_rolled_back_at_any_version(kraken: str, tmp_path: Path, release: str) -> None:
     old = released_binary(str(tmp_path))
     with Archive(old, release) as site:
         site.backend.start()
         writers = Writers(site.start(), threads=2, blob_bytes=2_000).start()
-        assert site.versions() == {RELEASES[release]}
+        assert site.versions() == {max(RELEASES[release], RAISED - 1)}, "the release raises older data too"
         roll_under_load(site, kraken, writers, site.nodes[:1])
         wait_for(lambda: site.versions() == {RAISED}, 30, "the first new node raises the cluster")
         for binary, nodes in ((kraken, site.nodes[1:]), (old, site.nodes)):
@@ -338,8 +318,9 @@ def test_admin_on_a_pattern_is_refused_where_it_allowed_only_preheating(kraken: 
             node.start()
         site.wait_ready()
         assert site.versions() == {RAISED} and not is_team_administrator(site, first)
+        assert "upgrade/preheat-only" in site.rows("tag")
 
-        # The raise changes nothing about that.
+        # The raise changes nothing about that, because no operator has asked for it.
         give_on_a_pattern(site, "admin")
         check_refusal(reload(first, "config.not_reloaded"))
         assert not is_team_administrator(site, first)
@@ -362,6 +343,7 @@ def test_admin_on_a_pattern_is_refused_where_it_allowed_only_preheating(kraken: 
         assert last.stop() == 0
         site.wait_ready([last.start()])
         assert is_team_administrator(site, first) and is_team_administrator(site, last)
+        wait_for(lambda: "upgrade/preheat-only" not in site.rows("tag"), 30, "the note is removed", interval=0.2)
 
 
 def test_team_administrators_stay_across_the_raise(kraken: str) -> None:

@@ -63,23 +63,11 @@ Outcome list_revocations(const std::string& host) {
   return value_of(*revoked, format_table(rows));
 }
 
-/// A node of 0.6.0 revokes any name.
-Result<> require_name_check(const std::string& host, const std::string& name) {
-  const AdminSession cluster(host);
-  KR_CHECK(cluster.call(api::kPermissions.revocations()));  // kUnsupported also means that authentication is off
-  const auto seen = cluster.call(api::kPermissions.node_seen({name}));
-  if (seen || seen.error().code != Code::kUnsupported) return {};
-  return fail(Code::kUnavailable, "{} is not upgraded yet, and cannot check the name; pass --unknown if it is right",
-              cluster.node.host);
-}
-
 Outcome run_revoke(const RevokeArguments& arguments) {
   if (arguments.list) return list_revocations(arguments.host);
   auto revocation = revocation_of(arguments.what);
   if (!revocation) return refused(revocation.error());
   revocation->certificate.unknown = arguments.unknown;
-  if (!arguments.unknown && revocation->certificate.key.empty())
-    if (const auto checks = require_name_check(arguments.host, arguments.what); !checks) return failure(checks.error());
   return change_rights(arguments.host, api::kPermissions.revoke_certificate(revocation->certificate),
                        "Revoked " + revocation->description);
 }

@@ -170,8 +170,6 @@ Outcome list_users(const ListUsersArguments& arguments) {
 Outcome change_subject(const SubjectArguments& arguments, const auto& route, std::string_view state,
                        const AdminSession& cluster) {
   KR_TRY(const teams::Applied applied, cluster.call(route({arguments.subject, arguments.unknown})));
-  if (applied.subjects.empty() && !applied.warning.empty() && !arguments.unknown)  // A node of 0.6.0 only warns.
-    return fail(Code::kNotFound, "{}; pass --unknown if the name is right", printable(applied.warning));
   std::string text;
   for (const std::string& subject : applied.subjects.empty() ? teams::Names{arguments.subject} : applied.subjects)
     append_to(text, "{} is {}\n", printable(subject), state);

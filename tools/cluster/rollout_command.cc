@@ -49,7 +49,7 @@ std::string rollout_text(const std::optional<admin::RolloutStatus>& rollout) {
   const bool is_automatic = next < group::kKnownVersion;
   std::string text = fmt::format(
       "Cluster version: {}; {}\n", version,
-      is_automatic ? "this release raises it when all nodes are connected" : "nodes can still be rolled back to 0.6.0");
+      is_automatic ? "this release raises it when all nodes are connected" : "nodes can still be rolled back to 0.7.0");
   if (waits_for.empty() && !is_automatic)
     return text + fmt::format(
                       "  all nodes support version {}: activate it with `kraken rollout finish`, after which rollback "

@@ -71,7 +71,7 @@ Result<> check_releases(const ChartArguments& arguments, const std::vector<nlohm
   const std::string stop =
       has_stateful_set ? "scale statefulset " + arguments.stateful_set + " --replicas=0" : "delete " + all_pods;
   return fail(Code::kConflict,
-              "nodes of a release before 0.6.0 have not been stopped, and cannot share a cluster with this one. Read "
+              "nodes of a release before 0.7.0 have not been stopped, and cannot share a cluster with this one. Read "
               "docs/operations/upgrade.md, stop all nodes, and repeat the upgrade, which starts them again:\n"
               "  kubectl -n {0} {1}\n  kubectl -n {0} wait --for=delete --timeout=5m {2}",
               text_at(pods.front(), "/metadata/namespace"), stop, all_pods);

@@ -38,15 +38,12 @@ struct Goal {
   }
 };
 
-/// Whether it is 0.6.0 or later. Only such nodes can be deployed, or share a cluster with this release.
-inline bool is_supported_release(const std::string& release) { return ::strverscmp(release.c_str(), "0.6") >= 0; }
-
-/// Whether it is 0.6, which refuses the keys that were added since.
-inline bool is_previous_release(std::string_view release) { return release.starts_with("0.6."); }
+/// Whether it is 0.7.0 or later. Only such nodes can be deployed, or share a cluster with this release.
+inline bool is_supported_release(const std::string& release) { return ::strverscmp(release.c_str(), "0.7") >= 0; }
 
 /// Whether deploying the release is possible at that cluster version. True for one that this binary does not know.
 inline bool supports_cluster_version(std::string_view release, std::uint32_t cluster_version) {
-  return !is_previous_release(release) || cluster_version < 7;
+  return !release.starts_with("0.7.") || cluster_version <= 7;
 }
 
 }  // namespace kraken::tools::deploy

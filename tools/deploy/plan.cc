@@ -99,7 +99,7 @@ class NodePlanner {
         labels.push_back(node.label);
     if (labels.empty()) return "";
     std::string text = fmt::format(
-        "a release before 0.6.0 runs on {}, and cannot share a cluster with this one. Nothing was changed. Read "
+        "a release before 0.7.0 runs on {}, and cannot share a cluster with this one. Nothing was changed. Read "
         "docs/operations/upgrade.md, stop all nodes, and deploy again:",
         fmt::join(labels, ", "));
     for (const auto& [label, host] : goal_.members)

@@ -40,7 +40,7 @@ Result<> write_output(const fs::path& path, const std::string& content) {
 Result<> check_release(const std::string& release) {
   if (is_supported_release(release)) return {};
   return fail(Code::kInvalidArgument,
-              "KRAKEN_VERSION names a release before 0.6.0, which cannot be deployed; unset it");
+              "KRAKEN_VERSION names a release before 0.7.0, which cannot be deployed; unset it");
 }
 
 std::string host_of_endpoint(const std::string& endpoint) {
@@ -87,7 +87,6 @@ class Renderer {
 
   Result<Goal> run(const fs::path& packages) {
     if (!packages.empty()) KR_CHECK(add_package(packages));
-    if (is_open() && is_previous_release(goal_.version)) variables_["node"]["KRAKEN_OPEN"] = "true";
     if (site_.flag("ENABLE_TLS")) KR_CHECK(add_pki());
     KR_CHECK(add_registries());
     for (const auto& [label, host] : site_.nodes)
@@ -210,7 +209,7 @@ class Renderer {
       out["access"] = json_or_null(R"({"enabled": true, "htpasswd": "/etc/kraken/tls/users", "rules": [
           {"repositories": ["**"], "to": ["user:admin"], "may": ["overwrite", "delete", "admin"]},
           {"repositories": ["**"], "to": ["group:agents"], "may": ["pull"]}]})");
-    } else if (!is_previous_release(goal_.version)) {
+    } else {
       out["access"]["open"] = true;
     }
     return out;

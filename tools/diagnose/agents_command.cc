@@ -69,7 +69,7 @@ Commands agents_commands() {
   return {command<show_agents, AgentsArguments>(
       "agents", "List the agents with their state, version, zone, cache and last report",
       "Examples:\n  kraken agents\n  kraken agents --state missing,problem\n"
-      "  kraken agents web- --version 0.6.0 --limit 50\n\n"
+      "  kraken agents web- --version 0.7.0 --limit 50\n\n"
       "An agent is unknown after 45 seconds without a report, and missing after 90. One that shut down is stopped.\n"
       "Missing and stopped agents are listed for a day. The counts are those of all matches.\n"
       "Exits with 8 if a node did not answer.")};

@@ -1,7 +1,5 @@
 // kraken retention: the rules that delete old tags and manifests.
 
-#include "config/expression.h"
-#include "config/values.h"
 #include "src/api/messages/retention.h"
 #include "src/base/json_fields.h"
 #include "src/base/printable.h"
@@ -102,30 +100,7 @@ Outcome apply_rules(const ApplyRulesArguments& arguments, const AdminSession& cl
   return outcome;
 }
 
-/// The node checks the same, unless it is of 0.6.0.
-Result<> check_new_rule(const api::Teams::Retention& rule, const AdminSession& cluster) {
-  if (!rule.tags.empty()) KR_CHECK(config::check_expression(rule.tags));
-  tasks::StoredRetention wanted{.repositories = rule.repositories, .tags = rule.tags, .newest = rule.newest};
-  const auto read_period = [](const std::string& text, std::uint64_t& into) -> Result<> {
-    if (text.empty()) return {};
-    KR_TRY(const Duration period, config::parse_duration(text));
-    into = static_cast<std::uint64_t>(period / std::chrono::seconds(1));
-    return {};
-  };
-  KR_CHECK(read_period(rule.pushed_within, wanted.pushed_within_s));
-  KR_CHECK(read_period(rule.pulled_within, wanted.pulled_within_s));
-  KR_CHECK(read_period(rule.untagged, wanted.untagged_s));
-  if (rule.replace) return {};
-  KR_TRY(const auto stored, cluster.call(api::kTeams.retention_rules()));
-  for (const tasks::StoredRetention& other : stored.rules)
-    if (other.repositories == rule.repositories && !other.deletes_like(wanted))
-      return fail(Code::kConflict, "{} has another rule, see `kraken retention ls`; pass --replace to change it",
-                  rule.repositories);
-  return {};
-}
-
 Outcome set_rule(const RuleArguments& arguments, const AdminSession& cluster) {
-  KR_CHECK(check_new_rule(arguments.rule, cluster));
   KR_TRY(const auto applied, cluster.call(api::kTeams.set_retention(arguments.rule)));
   return applied_change(cluster, "retention", applied,
                         fmt::format("The rule for {0} applies 24 hours after its last change. To see what it deletes: "

@@ -165,7 +165,7 @@ Result<> Admission::learn_ring(const std::string& label, const PeerMemory& other
 Result<> Admission::check_version(const std::string& label, std::uint32_t version) const {
   if (version < kPreviousVersion)
     return fail(Code::kDenied,
-                "{} runs a release before 0.6.0, which cannot share a cluster with this one; stop all nodes, install "
+                "{} runs a release before 0.7.0, which cannot share a cluster with this one; stop all nodes, install "
                 "this release on each, and start them",
                 label);
   if (version >= topology_.cluster_version()) return {};

@@ -86,7 +86,7 @@ passthrough: true
 
 {{/* Takes the root context, or the `$worker` of a pod that runs on every worker. */}}
 {{- define "kraken.container" -}}
-image: {{ required "set `image` to the Kraken image, for example --set image=registry.example.com/kraken:0.7.0" .Values.image | quote }}
+image: {{ required "set `image` to the Kraken image, for example --set image=registry.example.com/kraken:0.8.0" .Values.image | quote }}
 securityContext:
 {{- with (ternary .Values.agent .Values.node (hasKey . "isWorker")).securityContext }}{{ toYaml . | nindent 2 }}
 {{- else }}

@@ -17,13 +17,14 @@ ClusterTerms::ClusterTerms(std::filesystem::path file, const PeerAccess& access,
 
 Result<> ClusterTerms::learn(const api::HeartbeatReply& reply) {
   using enum p2p::Encryption::Mode;
-  // A server that tells only whether it has authentication is open without it, and accepts TLS with it.
+  // Uber Kraken's trackers tell nothing, and are open. Where a server has authentication, silence must not open
+  // anything.
   const bool has_logins = !reply.p2p.access.empty();
   terms_ = {.open = reply.open.value_or(!has_logins),
             .refused = false,
             .encryption = reply.p2p.encryption,
             .names = reply.names};
-  if (terms_.encryption.empty()) terms_.encryption = p2p::Encryption::name_of(has_logins ? kPreferred : kOff);
+  if (terms_.encryption.empty()) terms_.encryption = p2p::Encryption::name_of(has_logins ? kRequired : kOff);
   return apply_and_store();
 }
 

@@ -48,11 +48,6 @@ struct AccessVerdict {
   }
 };
 
-struct TrustQuery {
-  bool changes = true;  // without it, a node of 0.6.0 sends the whole list, however large it is
-  void fields(this auto& s, auto each) { KR_ADDED(changes) }
-};
-
 }  // namespace kraken::api
 
 namespace kraken::access {

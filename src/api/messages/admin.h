@@ -91,9 +91,8 @@ struct SwarmLook {
 };
 
 struct RightsState {
-  std::string state{};      // missing where a node confirms a policy
-  bool revocations = true;  // without it, a node of 0.6.0 counts a revocation as unconfirmed
-  void fields(this auto& s, auto each) { KR_ADDED(state) KR_SPARSE(revocations) }
+  std::string state{};  // missing where a node confirms a policy
+  void fields(this auto& s, auto each) { KR_ADDED(state) }
 };
 
 struct NodeRepairStart {

@@ -114,14 +114,12 @@ struct RepairResult {
 
 struct ScrubResult {
   std::uint64_t nodes = 0, files = 0, corrupt_copies = 0, unreadable = 0;
-  bool finished = false;  // sent because the CLI of 0.6.0 reads it
-  void fields(this auto& s, auto each) { KR_REQUIRED(nodes) KR_ADDED(files, corrupt_copies, finished) }
+  void fields(this auto& s, auto each) { KR_REQUIRED(nodes) KR_ADDED(files, corrupt_copies) }
 };
 
 struct CancelResult {
   std::string operation{}, node{};
-  bool stopped = false;  // sent because the CLI of 0.6.0 reads it
-  void fields(this auto& s, auto each) { KR_REQUIRED(operation, node) KR_ADDED(stopped) }
+  void fields(this auto& s, auto each) { KR_REQUIRED(operation, node) }
 };
 
 }  // namespace kraken::backup

@@ -28,10 +28,7 @@ struct Report {
   std::string name;
   std::string address;
   std::map<std::string, Progress> jobs;  // by id
-  // A node of 0.6.0 gives no job with these options to an agent that does not send them.
-  bool supports_include = true;
-  bool supports_unpack = true;
-  void fields(this auto& s, auto each) { KR_ADDED(address, jobs, name, supports_include, supports_unpack) }
+  void fields(this auto& s, auto each) { KR_ADDED(address, jobs, name) }
 };
 
 struct Assignment {

@@ -72,7 +72,7 @@ class TrustRoutes {
  public:
   explicit TrustRoutes(const net::Trust& trust) : trust_(trust) {}
 
-  api::VerbatimJson poll(api::TrustQuery /*query*/, const std::string& known_version) {
+  api::VerbatimJson poll(const std::string& known_version) {
     constexpr std::size_t kWholeBytesMax = 8192;
     const auto list = current();
     if (known_version == list->version()) return {};

@@ -11,8 +11,8 @@ namespace {
 
 namespace state = metadata::state;
 
-state::Provenance provenance_of(const auto& record, const metadata::Client& client) {
-  if (record.loaded && client.is_upgrade_finished()) return {state::Origin::kLoaded, record.time_ms};
+state::Provenance provenance_of(const auto& record) {
+  if (record.loaded) return {state::Origin::kLoaded, record.time_ms};
   return {record.cached ? state::Origin::kCached : state::Origin::kRestored, record.time_ms};
 }
 
@@ -99,7 +99,7 @@ net::Task<> CatalogWriter::put_manifest(const ManifestRecord& record) {
                          .expect = {},
                          .tasks = tasks_for({record.repository, record.digest.str(), record.subject.has_value()}, {},
                                             record.cached || record.loaded),
-                         .provenance = provenance_of(record, job_.metadata)};
+                         .provenance = provenance_of(record)};
   for (const Digest& digest : record.references) put.sizes.push_back(sizes[digest]);
   put.sizes.push_back(sizes[record.digest]);
   auto proposing =
@@ -116,9 +116,9 @@ net::Task<> CatalogWriter::put_tombstone(const ManifestRecord& record) {
   metadata::Client& client = job_.metadata;
   state::Outcome outcome;
   for (int attempt = 0; attempt < kImportRacesMax; ++attempt) {
-    KR_CO_TRY(outcome, co_await client.propose(state::PutTombstone{record.repository, std::nullopt, record.digest,
-                                                                   provenance_of(record, job_.metadata),
-                                                                   record.media_type, record.subject}));
+    KR_CO_TRY(outcome,
+              co_await client.propose(state::PutTombstone{record.repository, std::nullopt, record.digest,
+                                                          provenance_of(record), record.media_type, record.subject}));
     if (outcome.done()) break;
     KR_CO_TRY(const auto found, co_await client.manifests.get(record.repository, record.digest));
     if (!found.row || !found.row->provenance.is_imported()) break;
@@ -227,7 +227,7 @@ net::Task<> CatalogWriter::put_tag(const TagRecord& record, std::optional<metada
       .tasks = tasks_for({record.repository, record.tag.str(), metadata::names_subject(record.tag.str())}, {record.tag},
                          record.cached || record.loaded),
       .opaque = true,
-      .provenance = provenance_of(record, job_.metadata),
+      .provenance = provenance_of(record),
       .change = change};
   const bool keeps_version =
       is_recovery_ && record.version &&
@@ -239,7 +239,7 @@ net::Task<> CatalogWriter::put_tag(const TagRecord& record, std::optional<metada
                                                                   .version = *record.version,
                                                                   .here = client.here(),
                                                                   .tasks = {},
-                                                                  .provenance = provenance_of(record, job_.metadata),
+                                                                  .provenance = provenance_of(record),
                                                                   .change = change});
   KR_CO_TRY(const auto outcome, co_await std::move(proposing));
   if (outcome.refusal == state::Refusal::kMalformed) co_return std::unexpected(error_of(outcome, record.name()));
@@ -259,9 +259,8 @@ net::Task<> CatalogWriter::put_tombstone(const TagRecord& record) {
   if (!is_recovery_ || job_.request.dry_run) co_return Result<>();
   metadata::Client& client = job_.metadata;
   for (int attempt = 0; record.digest && attempt < kImportRacesMax; ++attempt) {
-    KR_CO_TRY(const auto outcome,
-              co_await client.propose(state::PutTombstone{record.repository, record.tag, *record.digest,
-                                                          provenance_of(record, job_.metadata)}));
+    KR_CO_TRY(const auto outcome, co_await client.propose(state::PutTombstone{record.repository, record.tag,
+                                                                              *record.digest, provenance_of(record)}));
     if (outcome.done()) break;
     KR_CO_TRY(const auto found, co_await client.tags.get(record.repository, record.tag));
     if (!found.row || !found.row->provenance.is_imported()) break;

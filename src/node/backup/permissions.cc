@@ -86,7 +86,7 @@ struct SettingsWriter {
   net::Task<> run() {
     Settings all = saved;
     all.insert(base.begin(), base.end());
-    all.erase(metadata::kClosed.of());  // the nodes write it, once their cluster version allows
+    all.erase(metadata::kClosed.of());  // only the nodes write it
     std::vector<std::string> users, others;
     for (const auto& [name, value] : all) (kUsers.has(name) ? users : others).push_back(name);
     for (auto* names : {&others, &users})

@@ -31,7 +31,7 @@ net::Task<CancelResult> cancel(Job& job) {
        system_clock().monotonic() < deadline;) {
     KR_CO_CHECK(co_await net::sleep_for(250ms));
     KR_CO_TRY(const State now, co_await read_state(job.metadata));
-    if (!now.lease || !now.lease->cancelled) co_return CancelResult{cancelled.operation, cancelled.node, true};
+    if (!now.lease || !now.lease->cancelled) co_return CancelResult{cancelled.operation, cancelled.node};
   }
   co_return fail(Code::kUnavailable, "{} has not stopped `{}` yet; see `kraken status`", cancelled.node,
                  cancelled.operation);

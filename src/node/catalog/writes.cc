@@ -134,7 +134,7 @@ net::Task<state::Outcome> propose_deletion(Catalog& catalog, Delete command, std
   if constexpr (kIsTag) {
     return client.propose(state::DeleteTagTold{std::move(command), std::move(told)});
   } else {
-    const bool tells_released = command.releases && client.is_upgrade_finished();
+    const bool tells_released = command.releases;
     return client.propose(state::DeleteManifestTold{std::move(command), std::move(told), tells_released});
   }
 }
@@ -142,14 +142,7 @@ net::Task<state::Outcome> propose_deletion(Catalog& catalog, Delete command, std
 }  // namespace
 
 net::Task<Written> Catalog::put(ManifestPush push) {
-  if (push.is_load) {
-    // A node of the previous release cannot decode this origin.
-    if (!metadata_.is_upgrade_finished())
-      co_return fail(Code::kDenied,
-                     "images cannot be loaded for an upstream until the upgrade is finished; upgrade every node, then "
-                     "run `kraken rollout finish`");
-    push.provenance = Provenance{Origin::kLoaded, metadata_.local_change().time_ms};
-  }
+  if (push.is_load) push.provenance = Provenance{Origin::kLoaded, metadata_.local_change().time_ms};
   if (push.sent) {
     KR_CO_TRY(auto refused, co_await describe_sent(*this, push));
     if (refused) co_return *std::move(refused);

@@ -44,11 +44,6 @@ net::Task<ClusterStatus> look(const StatusDeps& deps) {
   out.asked = deps.self;
   out.backup = RawJson{deps.backup->status()};
   out.rollout = rollout;
-  if (rollout && rollout->version < rollout->next && rollout->next == group::kKnownVersion) {
-    const auto checked = co_await net::with_deadline(std::chrono::seconds(1),
-                                                     deps.fleet->check_for_rollout(*deps.groups), "the list of agents");
-    if (!checked) out.rollout->waits_for.push_back(checked.error().detail);
-  }
   co_return out;
 }
 

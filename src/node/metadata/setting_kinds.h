@@ -230,6 +230,12 @@ inline constexpr SettingKind<> kDeletionPaused{
     .backup = state::kPerCluster,
     .ends = "By `kraken gc run`"};
 
+inline constexpr SettingKind<> kPreheatOnly{
+    .prefix = "upgrade/preheat-only",
+    .about = "Empty. `admin` on a pattern allowed only preheating in this cluster, so nodes refuse files that have it",
+    .backup = state::kPerCluster,
+    .ends = "After `kraken rollout finish`"};
+
 inline constexpr SettingKind<Duration> kPullsNotedSince{.prefix = "pulls/noted_since",
                                                         .about = "The time of shard 0, in nanoseconds",
                                                         .backup = state::kPullTimes,
@@ -278,13 +284,12 @@ inline constexpr SettingKind<> kJobSchedules{
 
 /// A setting of a kind that is missing here cannot be written.
 constexpr void for_each_setting_kind(auto each) {
-  [&](const auto&... kind) {
-    (each(kind), ...);
-  }(kUsers, kGroupMembers, kRules, kOnlyRules, kRevokedKeys, kRevokedNames, kRevocationEnds, kClosed, kAgentNames,
-    kJoinTokens, kRobots, kDisabledSubjects, kQuotas, kBlocks, kLoginsEnded, kHadTeams, kCachedFrom, kRetentionRules,
-    kPins, kDefaultCacheExpiry, kDeletionPaused, kPullsNotedSince, kBackupState, kSurveyedBackends, kPreheatJobs,
-    kPreheatAgents, kJobRuns, kJobCancels, kJobSchedules, kDocuments, kProtections, kWebhookHosts, kWebhooks, kMirrors,
-    kRemotes, kSecrets, kReviews);
+  [&](const auto&... kind) { (each(kind), ...); }(
+      kUsers, kGroupMembers, kRules, kOnlyRules, kRevokedKeys, kRevokedNames, kRevocationEnds, kClosed, kAgentNames,
+      kJoinTokens, kRobots, kDisabledSubjects, kQuotas, kBlocks, kLoginsEnded, kHadTeams, kCachedFrom, kRetentionRules,
+      kPins, kDefaultCacheExpiry, kDeletionPaused, kPreheatOnly, kPullsNotedSince, kBackupState, kSurveyedBackends,
+      kPreheatJobs, kPreheatAgents, kJobRuns, kJobCancels, kJobSchedules, kDocuments, kProtections, kWebhookHosts,
+      kWebhooks, kMirrors, kRemotes, kSecrets, kReviews);
 }
 
 /// Whether a declared kind has this name.

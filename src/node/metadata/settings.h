@@ -58,7 +58,7 @@ class Settings {
     return update_text(std::move(name), std::move(as_text), busy);
   }
 
-  /// Makes all of the changes in one log entry, or none. Needs a finished upgrade.
+  /// Makes all of the changes in one log entry, or none.
   net::Task<bool> put_all(std::vector<SettingChange> changes) const;
 
   // For callers that do not know the kind. Writing a setting of no declared kind fails.

@@ -7,6 +7,8 @@
 #include "consensus/group/node.h"
 #include "consensus/group/system_state.h"
 #include "src/base/log.h"
+#include "src/node/migrations/logins.h"
+#include "src/node/migrations/pattern_admin.h"
 
 namespace kraken::migrations {
 namespace {
@@ -16,13 +18,10 @@ using group::kPreviousVersion;
 /// Records what only the old version can tell. This comes before the raise, so that no kill can lose it.
 net::Task<> record_origin(const Deps& deps, std::uint32_t version) {
   metadata::Client ungated(deps.port, deps.client.shards(), deps.client.blocks());
+  KR_CO_CHECK(co_await store_logins(deps, ungated.settings()));
   // Version 1 collected nothing, so its users may rely on blobs that no manifest names.
   if (version == 1) KR_CO_CHECK(co_await ungated.settings().put(metadata::kDeletionPaused.of(), ""));
-  if (version == 5) {
-    KR_CO_CHECK(co_await ungated.settings().put(metadata::kHadTeams.of(), ""));
-    // At version 6, a node of 0.6.0 has no team administrators until it has that setting.
-    KR_CO_CHECK(co_await deps.await_setting(metadata::kHadTeams.of()));
-  }
+  KR_CO_CHECK(co_await note_preheat_only(ungated.settings(), version));
   co_return Result<>();
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// Raises a cluster of versions 1 to 5 to the version at which this binary serves. Threads: any loop.
+// Raises a cluster of versions 1 to 6 to the version at which this binary serves. Threads: any loop.
 
 #include "src/node/migrations/migrations.h"
 

@@ -3,8 +3,9 @@
 #include "src/base/log.h"
 #include "src/node/metadata/client_ask.h"
 #include "src/node/migrations/count_usage.h"
-#include "src/node/migrations/deletion_pause.h"
 #include "src/node/migrations/import_elsewhere.h"
+#include "src/node/migrations/logins.h"
+#include "src/node/migrations/pattern_admin.h"
 #include "src/node/migrations/raise.h"
 #include "src/node/migrations/walk.h"
 #include "src/node/work/leadership.h"
@@ -16,7 +17,7 @@ using namespace std::chrono_literals;
 using metadata::ShardId;
 
 constexpr Duration kLookInterval = 2s;
-/// A node of 0.6.0 that hears of the raise late may write an old row after the migration has passed its shard.
+/// Any entry that stores a manifest without its sizes leaves the shard uncounted again, so no shard is done for good.
 constexpr Duration kRecheck = 10min;
 constexpr Backoff kRetry{kLookInterval, 10min};
 constexpr net::Worker::FailureLog kFailed{log::Level::kWarn, "migration.failed"};
@@ -94,7 +95,7 @@ net::Task<bool> Runner::raise() {
     add_for_led_shards("elsewhere",
                        [this](ShardId shard) { return to_its_end(import_elsewhere(deps_.catalog, shard)); });
   scope_.add(until_done("migrations.marks", 10s, [this] { return drop_default_marks(deps_.client); }));
-  scope_.add(until_done("migrations.pause", kLookInterval, [this] { return keep_collection_postponed(deps_.client); }));
+  scope_.add(until_done("migrations.preheat_only", kLookInterval, [this] { return drop_preheat_only(deps_.client); }));
   co_return true;
 }
 

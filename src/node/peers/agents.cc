@@ -2,7 +2,6 @@
 
 #include <fmt/ranges.h>
 
-#include "consensus/group/node.h"
 #include "src/api/admin.h"
 #include "src/api/binder.h"
 #include "src/net/deadline.h"
@@ -18,23 +17,6 @@ net::Task<http::Answer> fetch_before(MonotonicTime deadline, net::Task<http::Ans
   constexpr Duration kAgentTimeout = std::chrono::seconds(5);
   if (system_clock().monotonic() >= deadline) co_return fail(Code::kDeadlineExceeded, "no time was left to ask it");
   co_return co_await net::with_deadline(kAgentTimeout, std::move(request));
-}
-
-Result<> check_encryption(const Fleet& fleet) {
-  constexpr std::size_t kNamedMax = 3;
-  if (!fleet.unanswered.empty())
-    return fail(Code::kUnavailable, "cannot list the agents of all nodes ({}); try again",
-                fmt::join(fleet.unanswered, "; "));
-  std::vector<std::string> plain;
-  for (const FleetAgent& agent : fleet.agents)
-    if (!agent.can_encrypt) plain.push_back(agent.title());
-  if (plain.empty()) return {};
-  const std::string more = plain.size() > kNamedMax ? fmt::format(" and {} more", plain.size() - kNamedMax) : "";
-  plain.resize(std::min(plain.size(), kNamedMax));
-  return fail(Code::kConflict,
-              "these agents may send plaintext: {}{}. Upgrade them and remove their `p2p.encryption: off`, or set "
-              "that key on the nodes",
-              fmt::join(plain, ", "), more);
 }
 
 }  // namespace
@@ -74,15 +56,6 @@ net::Task<Fleet> Agents::list(Broadcast broadcast) const {
       Fleet::of(admin::settle(admin::records_of(nodes.values)), std::ranges::any_of(nodes.values, &Fleet::is_full));
   all.unanswered = nodes.unanswered();
   co_return all;
-}
-
-// What the nodes wait for comes first, because an older one does not pass on whether its agents encrypt.
-net::Task<> Agents::check_for_rollout(const group::Node& groups) const {
-  if (!deps_.finish_ends_plaintext) co_return Result<>();
-  const group::Rollout rollout = groups.membership().rollout;
-  if (rollout.version >= rollout.next || !rollout.waits_for.empty()) co_return Result<>();
-  KR_CO_TRY(const Fleet fleet, co_await list());
-  co_return check_encryption(fleet);
 }
 
 net::Task<std::vector<Result<http::Answer>>> Agents::fetch_each(std::vector<FleetAgent> agents, api::Request request,

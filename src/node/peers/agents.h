@@ -4,9 +4,6 @@
 #include "src/api/messages/fleet.h"
 #include "src/node/peers/nodes.h"
 
-namespace kraken::group {
-class Node;
-}
 namespace kraken::http {
 class Router;
 }
@@ -32,16 +29,12 @@ class Agents {
     const Nodes& nodes;
     http::Client& client;
     std::function<admin::Fleet()> own;  // those that report to this node
-    bool finish_ends_plaintext;         // peers will require TLS once the rollout is finished
   };
 
   explicit Agents(Deps deps) : deps_(std::move(deps)) {}
 
   /// Settled (admin::settle).
   net::Task<admin::Fleet> list(Broadcast broadcast = {}) const;
-  /// Checks that no agent would be left out when a rollout ends plaintext, if nothing else holds that rollout up.
-  /// kConflict names such agents, and kUnavailable the nodes that did not list theirs.
-  net::Task<> check_for_rollout(const group::Node& groups) const;
 
   template <class T>
   net::Task<T> call(api::AgentAddress agent, api::Call<T> request) const {

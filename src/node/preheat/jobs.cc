@@ -52,7 +52,6 @@ std::optional<std::string> Job::target_for(const std::string& name, const std::s
   return std::nullopt;
 }
 
-// The warning is stored, so that it survives a leader of 0.6.0, which drops the patterns.
 void Job::set_open_patterns(std::vector<std::string> patterns) {
   open_patterns = std::move(patterns);
   if (warning.ends_with(kIncompleteRoster)) {

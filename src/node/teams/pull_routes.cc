@@ -118,9 +118,7 @@ net::Task<admin::Pulls> explain_pulls(Context& context, const http::RequestHead&
   KR_CO_TRY(Pullers pullers, co_await pullers_of(context, std::move(manifests), is_named));
   out.unanswered = pullers.fleet.unanswered;
   out.incomplete = std::move(pullers.incomplete);
-  // Without a record, those that read its blobs under this name must do.
-  const bool asks_all = !context.metadata.is_upgrade_finished() && may(head, http::Verb::kAdmin, "**");
-  auto agents = asks_all ? pullers.fleet.agents : AgentFinder(pullers.fleet.agents).of(pullers.pulls);
+  auto agents = AgentFinder(pullers.fleet.agents).of(pullers.pulls);
   KR_CO_TRY(const std::string prefixes, co_await prefixes_of(context.metadata, image.repository, parts.blobs));
   // Most agents answer at once, so their times compare with those that the nodes give just before.
   KR_CO_TRY(const auto fetches, co_await fetches_of(context, image.repository, parts.blobs, out));

@@ -103,12 +103,8 @@ net::Task<Applied> write_own_pulls(Context& context) {
 net::Task<Pullers> pullers_of(Context& context, std::vector<Digest> manifests,
                               std::function<bool(const Repository&)> counts) {
   Pullers found;
-  if (context.metadata.is_upgrade_finished()) {
-    KR_CO_TRY(found.incomplete, co_await write_all_pulls(context));
-    KR_CO_CHECK(co_await add_recorded(context, std::move(manifests), std::move(counts), found));
-  } else {
-    found.incomplete.emplace_back("pulls are recorded only after `kraken rollout finish`");
-  }
+  KR_CO_TRY(found.incomplete, co_await write_all_pulls(context));
+  KR_CO_CHECK(co_await add_recorded(context, std::move(manifests), std::move(counts), found));
   Names silent;
   const auto answers = [&](const std::string& label) {
     if (context.answers(label)) return true;

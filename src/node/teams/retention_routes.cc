@@ -45,9 +45,8 @@ Result<tasks::StoredRetention> rule_of(const RequestHead& head, const api::Teams
 
 /// A wider rule decides on the tags that the stored one is about to let go, but only after the usual delay.
 net::Task<> begin_review(Context& context, std::string pattern) {
-  if (context.metadata.is_upgrade_finished())
-    KR_CO_CHECK(co_await context.metadata.settings().put_text(metadata::kReviews.of(pattern),
-                                                              policy::review_text(system_clock().wall())));
+  KR_CO_CHECK(co_await context.metadata.settings().put_text(metadata::kReviews.of(pattern),
+                                                            policy::review_text(system_clock().wall())));
   co_return Result<>();
 }
 

@@ -103,7 +103,6 @@ net::Task<void> await_released(metadata::Client& metadata, metadata::ShardId sha
 net::Task<std::vector<metadata::state::KeptUpload>> kept_uploads(metadata::Client& metadata, metadata::ShardId shard,
                                                                  RepositoryPattern pattern) {
   std::vector<metadata::state::KeptUpload> found;
-  if (!metadata.is_upgrade_finished()) co_return found;
   const auto add = [&](metadata::state::KeptUpload& upload) {
     // `kraken repair images` gives a recovered blob back to its images.
     if (pattern.matches(upload.repository) && upload.repository.str() != blobs::kRecoveredRepository)

@@ -20,14 +20,14 @@ using Collector = std::function<net::Task<void>(metadata::state::Task)>;
 
 /// All of the shard, page by page.
 net::Task<void> each_due(metadata::Client& metadata, metadata::ShardId shard, DuePage page);
-/// Applies a `gc.hold` that was lowered to the shard's garbage from before.
+/// Applies a `gc.hold` that was lowered to the shard's garbage from before. That also brings back the tasks that
+/// stored data may have postponed by years while deletion was paused.
 net::Task<void> apply_hold(metadata::Client& metadata, metadata::ShardId shard);
 /// Waits until deleted manifests have released their blobs.
 net::Task<void> await_released(metadata::Client& metadata, metadata::ShardId shard);
 /// Whether only matching repositories have a blob with these users.
 bool is_only_in(const RepositoryPattern& pattern, const std::vector<metadata::state::BlobUser>& users);
 /// The shard's uploads through Uber Kraken's API that no manifest references, and that count for matching repositories.
-/// There are none until the upgrade is finished.
 net::Task<std::vector<metadata::state::KeptUpload>> kept_uploads(metadata::Client& metadata, metadata::ShardId shard,
                                                                  RepositoryPattern pattern);
 /// Deletes the shard's garbage and kept uploads that only matching repositories had, without hold or grace, and leaves

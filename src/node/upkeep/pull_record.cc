@@ -37,7 +37,6 @@ PullRecord::PullRecord(Options options, metadata::Client& metadata, net::Workers
 }
 
 void PullRecord::add(const Pull& pull) {
-  if (!metadata_.is_upgrade_finished()) return;
   const RequestInfo& request = pull.request;
   const state::NamedManifest image{pull.repository, pull.digest};
   const auto now = static_cast<std::uint64_t>(system_clock().wall().time_since_epoch() / std::chrono::milliseconds(1));
@@ -137,7 +136,7 @@ net::Task<RecordedPulls> recorded_pulls(metadata::Client& metadata, Digest manif
 net::Task<std::vector<std::optional<WallTime>>> last_pulled(metadata::Client& metadata, Repository repository,
                                                             std::vector<Digest> manifests) {
   std::vector<std::optional<WallTime>> times(manifests.size());
-  if (manifests.empty() || !metadata.is_upgrade_finished()) co_return times;
+  if (manifests.empty()) co_return times;
   const metadata::ShardId shard = metadata.shards().of(repository);
   const state::GetLastPulls query{std::move(repository), std::move(manifests)};
   KR_CO_TRY(const auto found, co_await ask(metadata, shard, query, metadata::Read::kLinearizable));
@@ -148,7 +147,7 @@ net::Task<std::vector<std::optional<WallTime>>> last_pulled(metadata::Client& me
 
 net::Task<void> expire_pulls(metadata::Client& metadata, metadata::ShardId shard) {
   const state::RecordPulls command{.keep = kPullsKept, .rows_max = kPullsPerShardMax};
-  for (bool has_more = metadata.is_upgrade_finished(); has_more;) {
+  for (bool has_more = true; has_more;) {
     KR_CO_TRY(const auto outcome, co_await metadata.propose_to(shard, command));
     has_more = outcome.removed == state::kPullsTrimmedMax;
   }

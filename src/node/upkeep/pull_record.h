@@ -34,7 +34,7 @@ class PullRecord {
   /// Stopping `workers` writes what waits, unless that takes too long.
   PullRecord(Options options, metadata::Client& metadata, net::Workers& workers, net::Loop& loop);
 
-  /// Neither waits nor fails. Does nothing until the upgrade is finished.
+  /// Neither waits nor fails.
   void add(const Pull& pull);
   /// Returns when all that was added before is written. What cannot be written goes on waiting.
   net::Task<void> write();
@@ -75,7 +75,7 @@ struct RecordedPulls {
   std::vector<metadata::state::HostPull> pulls;
   std::optional<WallTime> cut = {};  // pulls up to then may have been dropped for lack of room
 };
-/// Those within kPullsKept. REQUIRES: the upgrade is finished.
+/// Those within kPullsKept.
 net::Task<RecordedPulls> recorded_pulls(metadata::Client& metadata, Digest manifest);
 /// When each of at most kPageMax manifests was last pulled, if that is recorded.
 net::Task<std::vector<std::optional<WallTime>>> last_pulled(metadata::Client& metadata, Repository repository,

@@ -133,11 +133,6 @@ void add_stale_headers(http::Headers& headers, const Staleness& stale) {
   headers.add("Warning", warning_of(stale_text(stale)));
 }
 
-void add_stale_headers_for_agent(http::Headers& headers, const Staleness& stale) {
-  add_stale_headers(headers, stale);
-  if (stale.is_backends) headers.set("Warning", fmt::format("110 kraken \"{}\"", kBackendStale));
-}
-
 void add_staleness(std::optional<Staleness>& all, const std::optional<Staleness>& part) {
   const auto age = [](const Staleness& stale) { return stale.age.value_or(Duration::max()); };
   if (part && (!all || age(*all) < age(*part))) all = part;

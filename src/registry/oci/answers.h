@@ -50,8 +50,6 @@ inline constexpr std::string_view kUnconfirmedAbsence = "this kraken cluster cou
 /// `Kraken-Stale: age=12.345, index=678` (RFC 8941; age in seconds, or unknown), `Age` where it is known (RFC 9111), and a
 /// Warning, so that nobody takes the answer, least of all a 404, for the cluster's.
 void add_stale_headers(http::Headers& headers, const content::Staleness& stale);
-/// The same for a tag that an agent looks up. During a rolling upgrade, it may compare the whole of a backend's Warning.
-void add_stale_headers_for_agent(http::Headers& headers, const content::Staleness& stale);
 /// `all` becomes as old as the older of the two; none is not old at all.
 void add_staleness(std::optional<content::Staleness>& all, const std::optional<content::Staleness>& part);
 /// From another node's answer; nothing if it has no such header or a malformed one.

@@ -191,8 +191,8 @@ def test_install_uses_the_package_of_this_commit(work: str) -> None:
         subprocess.run(git + arguments, check=True)
     commit = subprocess.check_output([*git, "rev-parse", "--short=7", "HEAD"], text=True).strip()
     architecture = deb.rpartition("_")[2]
-    own = f"src/dist/kraken_0.7.0+git1.{commit}_{architecture}"
-    write(root.path(f"src/dist/kraken_0.7.0+git2.0000000_{architecture}"), "another commit's")
+    own = f"src/dist/kraken_0.8.0+git1.{commit}_{architecture}"
+    write(root.path(f"src/dist/kraken_0.8.0+git2.0000000_{architecture}"), "another commit's")
     shutil.copyfile(deb, root.path(own))
 
     assert f"Using /{own}" in root.run("/src/scripts/install", "--no-start")

@@ -4,9 +4,7 @@ import json
 import shutil
 import socket
 import subprocess
-import threading
 from contextlib import closing
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 from tests.support.harness import write_layout
@@ -98,44 +96,6 @@ def test_explain_access_gives_no_verdict_without_a_node(kraken: str, tmp_path: P
         question = "explain access --as user:alice --repository app --verb pull"
         done = run_in(tmp_path, kraken, *question.split(), KRAKEN_HOST=f"127.0.0.1:{closed.getsockname()[1]}")
     assert (done.returncode, done.stdout) == (4, ""), done
-
-
-class UncheckingNode(BaseHTTPRequestHandler):
-    """As a node of 0.6.0, which accepts every change, with a warning at most."""
-
-    def do_GET(self) -> None:
-        rule = {"repositories": "a/**", "by": "user:alice", "at": "2026-01-01T00:00:00Z", "tags": "pr-.*", "newest": 2}
-        self.reply({"/retention/rules": {"rules": [rule]}, "/rights/revocations": {"keys": [], "names": {}}}.get(self.path))
-
-    def do_PUT(self) -> None:
-        self.reply({"behind": []} | ({"warning": "user:dave has no password"} if "dave" in self.path else {}))
-
-    def reply(self, message: object) -> None:
-        body = json.dumps(message).encode() if message else b"404 page not found\n"
-        self.send_response(200 if message else 404)
-        self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body)
-
-
-def test_commands_make_the_checks_that_an_older_node_lacks(kraken: str, tmp_path: Path) -> None:
-    expected = {
-        "retention set a/** --tags pr-.* --newest 2": 0,
-        "retention set a/** --tags .* --newest 2": 9,
-        "retention set a/** --tags .* --newest 2 --replace": 0,
-        "retention set b/** --tags pr-* --newest 2": 2,
-        "user disable dave": 5,
-        "user disable dave --unknown": 0,
-        "cert revoke user:erin": 4,
-        "cert revoke user:erin --unknown": 0,
-    }
-    with ThreadingHTTPServer(("127.0.0.1", 0), UncheckingNode) as server:
-        threading.Thread(target=server.serve_forever, args=[0.01]).start()
-        try:
-            host = f"http://127.0.0.1:{server.server_port}"
-            assert {line: run_in(tmp_path, kraken, *line.split(), "--host", host).returncode for line in expected} == expected
-        finally:
-            server.shutdown()
 
 
 def test_no_command_prints_an_escape_sequence(kraken: str, tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""A cluster remembers that it requires logins (docs/design/access.md), and an upgrade keeps its permissions."""
+"""A cluster remembers that it requires logins (docs/design/access.md), also during an upgrade."""
 
 import re
 import shutil
@@ -6,7 +6,6 @@ import signal
 import subprocess
 from pathlib import Path
 
-from tests.process.security.test_rights import typist_on
 from tests.support.harness import SLACK, Cluster, Node, answers, request, wait_for
 from tests.support.harness.access import basic, guarded, push
 from tests.support.harness.environment import isolated_environment
@@ -103,81 +102,14 @@ def test_a_cluster_stays_closed_during_an_upgrade(kraken: str, tmp_path: Path) -
         first.stop()
         first.binary = kraken
         logins = set_access(first, "")
-        assert first.start().wait_exit() == 3, "the other nodes have logins"
+        assert first.start().wait_exit() == 3
         set_access(first, OPEN)
         wait_until_it_says(first.start(), "waiting for origin1, origin2$")
         check_serves_nothing(first)
 
         restart(first, logins)
         cluster.wait_ready([first])
-        wait_for(Path(first.folder, "metadata/access-mode").exists, 20, "the node notes its logins")
-        for node in cluster.nodes:
-            node.stop()
-        set_access(first, "")
-        assert first.start().wait_exit() == 3, "it had logins itself"
-
-
-def without_rules(kraken: str, nodes: int, binary: str = "") -> Cluster:
-    cluster = guarded(kraken, nodes)
-    for node in cluster.nodes:
-        node.binary = binary
-        set_access(node, f"access: {{htpasswd: {cluster.folder}/users}}\n")
-    return cluster
-
-
-def pushes(cluster: Cluster) -> set[int]:
-    return {push(node, basic("alice"), "team-a/app", "v1", b"layer")[-1].status for node in cluster.nodes}
-
-
-def test_the_default_rules_of_the_latest_release_become_grants_once(kraken: str, tmp_path: Path) -> None:
-    backups = tmp_path / "backups"
-    with without_rules(kraken, 3, released_binary(str(tmp_path))) as cluster:
-        typist = typist_on(cluster.start())
-        assert pushes(cluster) == {201}
-        typist.type(f"kraken backup create --to {backups}")
-        for node in cluster.nodes:
-            node.stop()
-            node.binary = kraken
-            cluster.wait_ready([node.start()])
-            assert pushes(cluster) == {201}
-        listed = typist.type("kraken grant")
-        assert sorted(listed.split()[4:]) == sorted(["group:agents", "pull", "**", "command", "group:users", "push,overwrite", "**", "command"])
-
-        wait_for(lambda: "all nodes support" in typist.type("kraken rollout status"), 30, "the rollout can end")
-        typist.type("kraken rollout finish")
-        for node in cluster.nodes:
-            node.stop()
-        assert pushes(cluster.start()) == {201}
-        typist.type("kraken revoke group:users all '**'")
-        cluster.nodes[0].stop()
-        cluster.wait_ready([cluster.nodes[0].start()])
-        assert pushes(cluster) == {403}
-
-    with without_rules(kraken, 1) as cluster:
-        typist = typist_on(cluster.start())
-        assert pushes(cluster) == {403}
-        typist.type(f"kraken backup restore {backups} --yes")
-        wait_for(lambda: pushes(cluster) == {201}, 20, "the backup's rules apply")
-
-    with Cluster(kraken, nodes=1) as cluster:
-        cluster.start().nodes[0].push_image("other/app", "v1", [b"layer"])
-        refused = cluster.run("backup", "restore", str(backups), "--yes", "--from-other")
-        assert refused.returncode != 0 and "would let anyone pull" in refused.stdout, refused
-
-
-def test_a_cluster_that_was_open_during_an_upgrade_gets_no_default_rules(kraken: str, tmp_path: Path) -> None:
-    with without_rules(kraken, 1, released_binary(str(tmp_path))) as cluster:
-        (node,) = cluster.nodes
-        logins = set_access(node, "")
-        cluster.start()
-        node.binary = kraken
-        restart(node, "")
-        cluster.wait_ready()
-        wait_for(Path(node.folder, "metadata/access-mode").exists, 20, "the node notes that it has no logins")
-        for _ in range(2):
-            restart(node, logins)
-            cluster.wait_ready()
-            assert pushes(cluster) == {403}
+        assert [first.registry("GET", MANIFEST, headers=who).status for who in ({}, basic("alice"))] == [401, 200]
 
 
 def test_rollout_check_names_the_line_before_any_restart(kraken: str, tmp_path: Path) -> None:

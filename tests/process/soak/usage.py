@@ -20,7 +20,7 @@ def megabytes(directory):
 
 
 def memory(process):
-    """In MB: what is allocated outside the caches, and each cache. Raises if one exceeds its budget. The released binary exports neither."""
+    """In MB: what is allocated outside the caches, and each cache. Raises if one exceeds its budget."""
     answer = request("GET", process.host, 14002 if process.role == "node" else 16002, "/metrics")
     assert answer.status == 200, f"{process.name} answered {answer.status} for its metrics"
     return memory_in(answer.body.decode())
@@ -42,7 +42,7 @@ def sample(site):
     usage = {}
     for role, processes in (("node", site.nodes), ("agent", site.agents[:2])):
         allocated, caches = zip(*map(memory, processes), strict=True)
-        assert all(allocated) or site.kraken != site.upgraded, f"a {role} does not export its allocated bytes"
+        assert all(allocated), f"a {role} does not export its allocated bytes"
         usage[f"{role} allocated, MB"] = max(allocated)
         usage[f"  {role} resident, MB"] = max(process.resident_bytes() for process in processes) / 1e6
         usage |= {f"  {role} {name}, KB": 1000 * max(sizes.get(name, 0) for sizes in caches) for name in sorted(set().union(*caches))}

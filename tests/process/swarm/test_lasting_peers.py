@@ -10,8 +10,8 @@ from functools import partial
 
 import pytest
 
-from tests.support.harness import Agent, Cluster, Production, digest_of, request, wait_for
-from tests.support.harness.client import SLACK
+from tests.support.harness import Agent, Cluster, Process, Production, digest_of, request, wait_for
+from tests.support.harness.client import SLACK, dial
 from tests.support.harness.production import RULES
 from tests.support.harness.released import released_binary
 
@@ -67,7 +67,16 @@ def is_listed(site: Cluster, agent: Agent, digest: str) -> bool:
     return any(one["ip"] == agent.host and one["complete"] for one in response.json()["peers"])
 
 
-def test_released_agents_exchange_pieces_with_new_ones_and_hold_up_the_rollout(kraken, tmp_path):
+def check_refuses_plaintext(process: Process) -> None:
+    """Begins a message without TLS. A peer that accepted plaintext would wait for the rest."""
+    denied = process.metric("kraken_p2p_denied_total")
+    with dial(process.host, 15001 if process.role == "node" else 16001, timeout=20 * SLACK) as stream:
+        stream.sendall(bytes([0, 0, 0, 8]))
+        wait_for(lambda: process.metric("kraken_p2p_denied_total") > denied, 10, f"{process.name} refuses plaintext")
+    wait_for(lambda: "the peer connected without TLS" in process.log_text(), 10, f"{process.name} says why")
+
+
+def test_released_agents_exchange_pieces_with_new_ones_and_none_accepts_plaintext(kraken, tmp_path):
     with Site(released_binary(str(tmp_path)), nodes=1, agents=2) as site:
         (node,), (old, new) = site.start().nodes, site.agents
         site.kraken = os.path.abspath(kraken)
@@ -91,13 +100,13 @@ def test_released_agents_exchange_pieces_with_new_ones_and_hold_up_the_rollout(k
             assert any(gets_pieces(downloader, seeder) for _ in range(4)), downloader.name
         assert not any(one.metric("kr_p2p_protocol_violations_total") or one.metric("kraken_p2p_denied_total") for one in site.agents)
 
-        assert old.api("POST", "/x/heartbeat").status == 200
-        wait_for(lambda: old.name in json.dumps(node.status()["agents"]), 40, "the node has heard of the released agent")
-        assert f"is blocked: these agents may send plaintext: {old.name}" in site.run("rollout", "status").stdout
-        refused = site.run("rollout", "finish")
-        assert refused.returncode != 0 and f"may send plaintext: {old.name} ({old.host})." in refused.stdout, refused
-        upgrade(old)
-        wait_for(lambda: site.run("rollout", "finish").returncode == 0, 30, "the rollout ends", interval=0.2)
+        rollout = node.status()["rollout"]
+        assert rollout["version"] < rollout["next"]
+        for agent in site.agents:  # The response to a heartbeat tells an agent whether to accept plaintext.
+            assert agent.api("POST", "/x/heartbeat").status == 200
+        for process in (node, old, new):
+            check_refuses_plaintext(process)
+        assert site.run("rollout", "finish").returncode == 0, "no agent holds it up"
 
 
 @pytest.mark.parametrize("fault", [pytest.param("kill", marks=pytest.mark.sanitized), "pause"])

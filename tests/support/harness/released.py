@@ -12,7 +12,7 @@ from tests.support.harness.paths import ROOT
 from tests.support.harness.prerequisites import require_program
 
 RELEASED = ROOT / "tests/released"
-RELEASES = {"a5d13ac": 1, "3a4cc6c": 2, "aaa4420": 3, "a5d0580": 4, "97493ef": 5, "863d2d4": 6}  # commit: cluster version, oldest first
+RELEASES = {"a5d13ac": 1, "3a4cc6c": 2, "aaa4420": 3, "a5d0580": 4, "97493ef": 5, "863d2d4": 6, "0650551": 7}  # commit: cluster version, oldest first
 LATEST = list(RELEASES)[-1]
 NEXT_VERSION = RELEASES[LATEST] + 1  # the cluster version of this tree
 

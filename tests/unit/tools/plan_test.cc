@@ -22,7 +22,7 @@ class Rollout : public testing::Test {
       ring.nodes.push_back({host, host, host, "active"});
     }
     for (const std::string host : {"a", "b", "c"})
-      rows_[host] = {.label = host, .up = true, .ready = true, .version = "0.7.0", .incarnation = host, .ring = ring};
+      rows_[host] = {.label = host, .up = true, .ready = true, .version = "0.8.0", .incarnation = host, .ring = ring};
   }
 
   FactsByHost facts() {
@@ -34,7 +34,7 @@ class Rollout : public testing::Test {
       all.emplace(
           one.host,
           fmt::format(
-              "time=9\nlocal_time=9\nsystemd=yes\narchitecture=amd64\nglibc=2.36\nfree_mb=9999\nca=ca\nversion=0.7.0\n"
+              "time=9\nlocal_time=9\nsystemd=yes\narchitecture=amd64\nglibc=2.36\nfree_mb=9999\nca=ca\nversion=0.8.0\n"
               "package=deb\nunit=active\nconfig=generated\nfiles=files\nstarted=started\nstatus={}\n{}",
               rows_.contains(one.host) ? message_text(status) : "", overrides_[one.host]));
     }
@@ -55,9 +55,9 @@ class Rollout : public testing::Test {
     return out;
   }
 
-  Goal goal_{"0.7.0", "amd64", "deb", "ca", {}, {}, {}};
+  Goal goal_{"0.8.0", "amd64", "deb", "ca", {}, {}, {}};
   admin::ClusterStatus status_{.next = admin::NextNode{.restart = true, .words = "b lags"},
-                               .rollout = admin::RolloutStatus{.version = 7}};
+                               .rollout = admin::RolloutStatus{.version = 8}};
   std::map<std::string, admin::NodeStatus> rows_;
   std::map<std::string, std::string> overrides_;
 };
@@ -109,16 +109,16 @@ TEST_F(Rollout, AdmitsAReplacementOnceTheClusterHasSeenIt) {
 }
 
 TEST_F(Rollout, RefusesARollbackAfterFinish) {
-  goal_.version = "0.6.0+git1.863d2d4";
+  goal_.version = "0.7.0+git1.0650551";
   EXPECT_THAT(steps(), ElementsAre(HasSubstr("cannot go back")));
   status_.rollout->version -= 1;
   EXPECT_EQ(steps().front(), "restart a");
 }
 
 TEST_F(Rollout, UpgradesAnUnsupportedReleaseOnlyOnceAllNodesAreStopped) {
-  const auto refusal = ElementsAre(testing::AllOf(HasSubstr("error: a release before 0.6.0 runs on c,"),
+  const auto refusal = ElementsAre(testing::AllOf(HasSubstr("error: a release before 0.7.0 runs on c,"),
                                                   HasSubstr("\n  ssh a sudo systemctl stop kraken-node\n  ssh b ")));
-  rows_["c"].version = "0.0.1";
+  rows_["c"].version = "0.6.0";
   EXPECT_THAT(steps(), refusal) << "the package may have been replaced without a restart";
   rows_.clear();
   overrides_["a"] = overrides_["b"] = "version=0.0.1\nunit=inactive\n";

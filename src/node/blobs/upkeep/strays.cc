@@ -20,9 +20,8 @@ Result<blob::Cached> describe(const blob::Store& store, const Digest& digest) {
 }  // namespace
 
 StrayRules StrayRules::current(const metadata::Client& metadata, const StoreId& store, Orphans orphans) {
-  // Nodes before cluster version 7 refuse a Leave of an arriving blob, and all replicas must decide alike. After a
-  // quorum loss, an arriving record may be all that is left of an acknowledged push.
-  const bool takes_arriving = metadata.is_upgrade_finished() && !metadata.references_lost() && orphans == Orphans::kGo;
+  // After a quorum loss, an arriving record may be all that is left of an acknowledged push.
+  const bool takes_arriving = !metadata.references_lost() && orphans == Orphans::kGo;
   return {.store = store, .orphans = orphans, .takes_arriving = takes_arriving};
 }
 

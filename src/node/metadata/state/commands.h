@@ -552,7 +552,7 @@ struct DeleteManifestTold : DeleteManifest {
   auto extensions(this auto& s) {
     return std::tuple(Extension{.field = s.only}, Extension{.field = s.provenance},
                       Extension{.field = s.change}, Extension{.field = s.releases},
-                      Extension{.field = s.tells_released, .is_new = true});
+                      Extension{.field = s.tells_released});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const DeleteManifestTold&, const DeleteManifestTold&) = default;
@@ -638,7 +638,7 @@ struct PutSetting {
 
 /// Makes all of the changes, or none if one is refused. Revisions are compared with those before the first change.
 struct PutSettings {
-  static constexpr Wire kWire{.type = 71, .name = "put_settings", .is_new = true};
+  static constexpr Wire kWire{.type = 71, .name = "put_settings"};
   std::vector<PutSetting> changes;
   auto fields(this auto& s) { return std::tie(s.changes); }
   ShardKey shard_key() const { return ShardKey::system(); }

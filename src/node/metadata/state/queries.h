@@ -768,7 +768,7 @@ struct KeptUpload {
   friend bool operator==(const KeptUpload&, const KeptUpload&) = default;
 };
 struct KeptUploadsAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 48, .name = "kept_uploads", .is_new = true};
+  static constexpr Wire kWire{.type = 48, .name = "kept_uploads"};
   std::vector<KeptUpload> uploads;
   std::optional<Digest> last;  // that was looked at; none: there are no further ones
   auto fields(this auto& s) { return std::tie(s.now, s.uploads, s.last); }
@@ -776,7 +776,7 @@ struct KeptUploadsAnswer : AnswerBase {
 };
 /// The blobs that ReleaseUpload would accept. Looks at the next kPageMax garbage rows.
 struct ListKeptUploads {
-  static constexpr Wire kWire{.type = 48, .name = "list_kept_uploads", .is_new = true};
+  static constexpr Wire kWire{.type = 48, .name = "list_kept_uploads"};
   using Answer = KeptUploadsAnswer;
   std::optional<Digest> after = {};
   auto fields(this auto& s) { return std::tie(s.after); }
@@ -785,14 +785,14 @@ struct ListKeptUploads {
 };
 
 struct HostPullsAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 49, .name = "host_pulls", .is_new = true};
+  static constexpr Wire kWire{.type = 49, .name = "host_pulls"};
   std::vector<HostPull> pulls;  // by repository and host; fewer than kPageMax on the last page
   std::uint64_t cut_ms = 0;     // of the shard's PullRecordRow
   auto fields(this auto& s) { return std::tie(s.now, s.pulls, s.cut_ms); }
   friend bool operator==(const HostPullsAnswer&, const HostPullsAnswer&) = default;
 };
 struct ListHostPulls {
-  static constexpr Wire kWire{.type = 49, .name = "list_host_pulls", .is_new = true};
+  static constexpr Wire kWire{.type = 49, .name = "list_host_pulls"};
   using Answer = HostPullsAnswer;
   Digest manifest;
   Repository after_repository = {};
@@ -803,13 +803,13 @@ struct ListHostPulls {
 };
 
 struct LastPullsAnswer : AnswerBase {
-  static constexpr Wire kWire{.type = 50, .name = "last_pulls", .is_new = true};
+  static constexpr Wire kWire{.type = 50, .name = "last_pulls"};
   std::vector<std::uint64_t> times_ms;  // in the order of the query; 0: none is recorded
   auto fields(this auto& s) { return std::tie(s.now, s.times_ms); }
   friend bool operator==(const LastPullsAnswer&, const LastPullsAnswer&) = default;
 };
 struct GetLastPulls {
-  static constexpr Wire kWire{.type = 50, .name = "get_last_pulls", .is_new = true};
+  static constexpr Wire kWire{.type = 50, .name = "get_last_pulls"};
   using Answer = LastPullsAnswer;
   Repository repository;
   std::vector<Digest> manifests = {};  // at most kPageMax

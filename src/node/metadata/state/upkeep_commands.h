@@ -94,7 +94,7 @@ struct NoteReferrersCached {
 
 /// An upload that is kept without a manifest becomes ordinary garbage. Refused unless the repository is charged for it.
 struct ReleaseUpload {
-  static constexpr Wire kWire{.type = 89, .name = "release_upload", .is_new = true};
+  static constexpr Wire kWire{.type = 89, .name = "release_upload"};
   Digest digest;
   Repository repository;
   Duration hold{};
@@ -121,7 +121,7 @@ struct HostPull {
 
 /// Then removes the oldest HostPullRows that are older than `keep` or beyond `rows_max`, up to kPullsTrimmedMax.
 struct RecordPulls {
-  static constexpr Wire kWire{.type = 90, .name = "record_pulls", .is_new = true};
+  static constexpr Wire kWire{.type = 90, .name = "record_pulls"};
   std::vector<HostPull> hosts = {};    // of this shard's digests; at most kPulledMax
   std::vector<ImagePull> images = {};  // of this shard's repositories; at most kPulledMax
   Duration keep{};

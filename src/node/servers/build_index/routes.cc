@@ -113,8 +113,7 @@ net::Task<> Handlers::get_tag(http::Exchange& exchange, api::TagQuery query) {
   if (!found) co_return std::unexpected(found.error());
   http::Headers headers;
   if (found->value || found->stale) headers = text_headers();
-  const bool is_agent = exchange.request().headers.has(http::kTimeoutHeader);
-  if (found->stale) (is_agent ? registry::add_stale_headers_for_agent : registry::add_stale_headers)(headers, *found->stale);
+  if (found->stale) registry::add_stale_headers(headers, *found->stale);
   if (const std::string cluster = deps_.catalog->cluster_id(); !cluster.empty())
     headers.add(std::string(kClusterHeader), cluster);
   if (!found->value) co_return co_await exchange.reply(404, std::move(headers), "");

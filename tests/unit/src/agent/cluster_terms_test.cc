@@ -39,12 +39,11 @@ TEST_F(ClusterTermsTest, AreWhatTheNodesSaidLastAlsoAfterARestart) {
     Mode mode;
   } rows[] = {
       {R"({"open":false,"p2p":{"access":"on","encryption":"required"}})", false, Mode::kRequired},
-      {R"({"open":false,"p2p":{"access":"on","encryption":"preferred"}})", false, Mode::kPreferred},
       {R"({"open":false,"p2p":{"access":"on","encryption":"off"}})", false, Mode::kOff},
       {R"({"open":false,"p2p":{"access":"on","encryption":"unheard of"}})", false, Mode::kRequired},
       {R"({"open":true,"p2p":{"encryption":"off"}})", true, Mode::kOff},
       {R"({"open":false,"p2p":{"encryption":"off"}})", false, Mode::kOff},
-      {R"({"p2p":{"access":"on"}})", false, Mode::kPreferred},
+      {R"({"p2p":{"access":"on"}})", false, Mode::kRequired},
       {"{}", true, Mode::kOff},
   };
   for (const auto& row : rows) {

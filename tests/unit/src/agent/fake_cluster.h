@@ -116,7 +116,7 @@ struct FakeCluster {
     const bool stale = exchange.request().query("stale") == "true" || ((no_quorum || is_replica_asked_first) && without);
     if (no_quorum && !stale) co_return co_await exchange.reply(503);
     http::Headers headers;
-    if (stale) headers = {{"Kraken-Stale", "age=12.500, index=7"}, {"Warning", "110 kraken \"stale\""}};
+    if (stale) headers = {{"Kraken-Stale", "age=12.500, index=7"}, {"Warning", "299 - \"stale\""}};
     if (is_unconfirmed) registry::add_stale_headers(headers, content::Staleness::of_backend({}));
     if (is_protected) headers.add("Kraken-Tag-Traits", "immutable");
     co_return co_await exchange.reply(found.empty() ? 404 : 200, std::move(headers), found);

@@ -53,7 +53,6 @@ TEST(Requests, HaveTheTargetsThatOlderNodesAndUberKrakenRead) {
             "/imports/team%2Fapp:v1?spelling=Team%2FApp&reference=1");
   EXPECT_EQ(kTracker.metainfo({.ns = "a/b", .digest = {digest}, .hashes = 0U}).target,
             "/namespace/a%2Fb/blobs/" + digest.str() + "/metainfo?hashes=0");
-  EXPECT_EQ(kTracker.trust({}, "").target, "/access/trust?changes=true");
 }
 
 TEST(Messages, AMalformedPeerDoesNotSpoilAnAnnounceReply) {

@@ -58,9 +58,6 @@ net::Task<policy::ApplyResult> reach(const PolicyDeps& deps, const policy::Wante
 
 net::Task<policy::ApplyResult> apply_documents(const PolicyDeps& deps, const http::RequestHead& head,
                                                policy::ApplyRequest request) {
-  if (!deps.metadata.is_upgrade_finished())
-    co_return fail(Code::kUnavailable,
-                   "documents need a finished upgrade; upgrade every node, then run `kraken rollout finish`");
   const auto read = [&request] { return policy::read_request(request); };
   KR_CO_TRY(const policy::Wanted wanted, co_await deps.pool.run(read));
   policy::Author author = access::author_of(deps.gate, head);

@@ -72,7 +72,6 @@ net::Task<backup::ScrubResult> scrub_nodes(SharedRepairDeps deps, jobs::Run& run
   if (result.unreadable > 0)
     co_return fail(Code::kCorrupt, "{} files or directories are unreadable; the nodes log them as blobs.scrub_skipped",
                    result.unreadable);
-  result.finished = !run.record.dry_run;
   co_return result;
 }
 

@@ -4,9 +4,8 @@
 #include "consensus/group/system_state.h"
 #include "src/api/admin.h"
 #include "src/api/binder.h"
-#include "src/node/access/gate.h"
 #include "src/node/metadata/client.h"
-#include "src/node/peers/agents.h"
+#include "src/node/peers/nodes.h"
 
 namespace kraken::admin {
 namespace {
@@ -65,12 +64,6 @@ net::Task<std::string> adopt(const StatusDeps& cluster, api::Ring::Force request
 net::Task<std::string> finish_rollout(const StatusDeps& cluster) {
   const std::uint32_t next = group::kKnownVersion;
   if (auto serving = cluster.metadata->may_propose(); !serving) co_return refusal(std::move(serving));
-  if (auto checked = co_await cluster.fleet->check_for_rollout(*cluster.groups); !checked)
-    co_return refusal(std::move(checked));
-  // From the next version on, only stored rules count.
-  if (cluster.gate != nullptr && cluster.groups->membership().rollout.waits_for.empty())
-    if (auto stored = co_await cluster.gate->store_first_rules(cluster.metadata->settings()); !stored)
-      co_return refusal(std::move(stored));
   if (auto raised = co_await cluster.groups->raise_version(next); !raised) co_return refusal(std::move(raised));
   co_return fmt::format("cluster version {} is active; older binaries can no longer join\n", next);
 }

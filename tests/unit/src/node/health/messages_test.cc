@@ -13,7 +13,7 @@ namespace {
 
 using nlohmann::json;
 
-json recorded() { return json::parse(std::ifstream("tests/support/golden/status/863d2d4.json")); }
+json recorded() { return json::parse(std::ifstream("tests/support/golden/status/0650551.json")); }
 
 template <class T>
 json changes_by_round_trip(const json& sent) {

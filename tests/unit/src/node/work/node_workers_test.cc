@@ -59,7 +59,7 @@ TEST(NodeWorkers, EachRunsAgainAfterAFailureAndIsReportedUntilItRecovers) {
   const auto is_listed = [&](std::string_view name) {
     return std::ranges::count(workers.status(), name, &net::WorkerStatus::name) == 1;
   };
-  ASSERT_TRUE(comes_true([&] { return (*node)->not_ready().empty() && is_listed("migrations.pause"); }));
+  ASSERT_TRUE(comes_true([&] { return (*node)->not_ready().empty() && is_listed("migrations.preheat_only"); }));
 
   for (const net::WorkerStatus& worker : workers.status()) {
     SCOPED_TRACE(worker.name);

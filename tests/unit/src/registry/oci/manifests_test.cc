@@ -77,13 +77,11 @@ TEST_F(ManifestHandlers, AStaleReadSaysHowStaleItIs) {
   EXPECT_EQ(http_->get("/v2/test/alpine/manifests/" + content.digest.str() + "?stale=true").header("Kraken-Stale"), "");
 }
 
-TEST(StaleHeaders, AgentsOfBothReleasesRecogniseABackends) {
-  http::Headers for_client, for_agent;
-  add_stale_headers(for_client, Staleness::of_backend({}));
-  add_stale_headers_for_agent(for_agent, Staleness::of_backend({}));
-  EXPECT_TRUE(for_client.first("Warning").starts_with("299 - "));
-  EXPECT_EQ(for_agent.first("Warning"), "110 kraken \"stale: the backend of this repository has not confirmed this\"");
-  EXPECT_TRUE(stale_headers(for_client).value().is_backends && stale_headers(for_agent).value().is_backends);
+TEST(StaleHeaders, AgentsRecogniseABackends) {
+  http::Headers headers;
+  add_stale_headers(headers, Staleness::of_backend({}));
+  EXPECT_TRUE(headers.first("Warning").starts_with("299 - "));
+  EXPECT_TRUE(stale_headers(headers).value().is_backends);
   EXPECT_TRUE(warning_of(kUnconfirmedAbsence).contains(" kraken "));
 }
 
