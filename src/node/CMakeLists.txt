@@ -1,10 +1,1 @@
-file(READ ${CMAKE_SOURCE_DIR}/packaging/install_agent.sh script)
-file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/generated/install_script.h @ONLY CONTENT [[
-#pragma once
-namespace kraken::node {
-inline constexpr const char* kInstallScript = R"script(@script@)script";
-}
-]])
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/packaging/install_agent.sh)
-
 kraken_directory(DEPS kraken_src_node_catalog_import kraken_src_node_preheat kraken_src_node_servers kraken_src_node_servers_console kraken_src_node_teams)

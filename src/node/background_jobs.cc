@@ -83,9 +83,10 @@ Result<> BackgroundJobs::open() {
                                                  *runtime_.jobs_loop);
   pull_events = std::make_unique<remotes::PullEvents>(remotes::PullEvents::Options{.sender = own}, storage_.endpoints,
                                                       *external_.client, workers_, *runtime_.jobs_loop);
-  pulls = std::make_unique<Pulls>(
-      Pulls::Deps{*pull_notes, *pull_record, *pull_events, *metadata_.client, runtime_.gate.get(), config_.gc.scanners},
-      workers_, *runtime_.jobs_loop);
+  pulls =
+      std::make_unique<remotes::Pulls>(remotes::Pulls::Deps{*pull_notes, *pull_record, *pull_events, *metadata_.client,
+                                                            runtime_.gate.get(), config_.gc.scanners},
+                                       workers_, *runtime_.jobs_loop);
   make_repair();
   make_backup();
   add_schedules();

@@ -8,9 +8,9 @@
 #include "src/node/blobs/upkeep/evictor.h"
 #include "src/node/blobs/upkeep/hash_scrubber.h"
 #include "src/node/catalog/backends/backend_versions.h"
-#include "src/node/pulls.h"
 #include "src/node/replication/comparison.h"
 #include "src/node/replication/notifier.h"
+#include "src/node/replication/pulls.h"
 #include "src/node/storage.h"
 #include "src/node/upkeep/backend_repair.h"
 #include "src/node/upkeep/executor.h"
@@ -44,7 +44,7 @@ class BackgroundJobs final : private ShardListener {
   std::unique_ptr<remotes::Comparison> comparison;
   std::unique_ptr<remotes::Notifier> notifier;
   std::unique_ptr<remotes::PullEvents> pull_events;
-  std::unique_ptr<Pulls> pulls;
+  std::unique_ptr<remotes::Pulls> pulls;
   std::unique_ptr<tasks::Repair> repair;
   std::unique_ptr<tasks::PinKeeper> pins;
   std::unique_ptr<tasks::CacheExpiry> cache_expiry;

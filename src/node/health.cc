@@ -56,7 +56,7 @@ admin::Reason Health::why_not_ready() const {
             "the metadata in {} is gone. Restore the directory, or replace this node with `kraken repair replace {}`",
             config_.metadata.path, runtime_.label)};
   if (std::string why = metadata_.why_not_upgraded(); !why.empty()) return {"upgrade", std::move(why)};
-  const Admittance& admittance = *metadata_.admittance;
+  const access::Admittance& admittance = *metadata_.admittance;
   if (admittance.is_shut_out()) return {"access", admittance.why_not_admitting()};
   std::string waits_for = metadata_.groups->not_ready();
   if (waits_for.empty()) {
@@ -170,7 +170,7 @@ std::string Health::token_checksum(const config::NodeConfig& config) {
 std::map<std::string, std::string> Health::settings() const {
   const std::scoped_lock lock(settings_mutex_);
   auto all = settings_;
-  all["access"] = access_mode(config_.access);  // changes only with a restart
+  all["access"] = access::access_mode(config_.access);  // changes only with a restart
   if (!token_checksum_.empty()) all["cluster.token"] = token_checksum_;
   for (const config::Member& member : membership_.hashstate())
     all[std::string(admin::kHashstatePrefix) + member.label] =

@@ -18,8 +18,8 @@ namespace kraken::node {
 
 class Health {
  public:
-  Health(Runtime& runtime, Membership& membership, ExternalServices& external, Metadata& metadata, Storage& storage,
-         BackgroundJobs& jobs)
+  Health(Runtime& runtime, peers::Membership& membership, ExternalServices& external, Metadata& metadata,
+         Storage& storage, BackgroundJobs& jobs)
       : runtime_(runtime),
         membership_(membership),
         external_(external),
@@ -70,7 +70,7 @@ class Health {
   std::map<std::string, double> weights() const;
 
   Runtime& runtime_;
-  Membership& membership_;
+  peers::Membership& membership_;
   ExternalServices& external_;
   Metadata& metadata_;
   Storage& storage_;

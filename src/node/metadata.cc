@@ -9,7 +9,8 @@
 #include "src/base/memory_limit.h"
 #include "src/node/migrations/migrations.h"
 #include "src/node/offline/inspect.h"
-#include "src/node/placement.h"
+#include "src/node/offline/preflight.h"
+#include "src/node/peers/placement.h"
 #include "src/node/tracker/cluster.h"
 #include "storage/kv/disk_guard.h"
 #include "storage/kv/rocksdb/open.h"
@@ -25,26 +26,12 @@ net::Task<> follow_without_replica(const group::Node& groups, metadata::Settings
 
 }  // namespace
 
-Result<> check_owner(const config::NodeConfig& config, const std::string& label, const kv::View& store) {
-  KR_TRY(const auto loaded, group::load_identity(store));
-  if (!loaded.identity) return {};
-  if (!label.empty() && label != loaded.identity->label)
-    return fail(Code::kDenied,
-                "the metadata directory belongs to node {}, but this configuration is of node {}; restore its "
-                "hashstate or node.label, or set metadata.path to this node's own directory",
-                loaded.identity->label, label);
-  if (config.raft.shards == loaded.identity->shards) return {};
-  return fail(Code::kDenied,
-              "raft.shards is {}, but the number cannot change; set it to {}, as in the metadata directory",
-              config.raft.shards, loaded.identity->shards);
-}
-
 Result<> Metadata::open() {
   KR_TRY(shards, metadata::Shards::make(config_.raft.shards));
   KR_CHECK(open_store());
   // If the store cannot tell yet, `admit` decides.
   for (const Result<>& checked :
-       {check_owner(config_, runtime_.label, *store), check_closed(config_, *store),
+       {admin::check_owner(config_, runtime_.label, *store), access::check_closed(config_, *store),
         migrations::check_logins_kept(config_, *store), migrations::check_rules(config_.access, *store)}) {
     if (checked || checked.error().code != Code::kDenied) continue;
     refuse_(checked.error());
@@ -56,12 +43,14 @@ Result<> Metadata::open() {
   std::ignore = settings.load(*store, metadata::kDeletionPaused.prefix, std::bind_front(&Metadata::note_pause, this));
   KR_CHECK(open_groups());
   KR_TRY(incarnation, admin::node_incarnation(*store));
-  liveness = std::make_unique<Liveness>(*groups, runtime_.label);
+  liveness = std::make_unique<peers::Liveness>(*groups, runtime_.label);
   port = std::make_unique<metadata::GroupPort>(*groups);
   client = std::make_unique<metadata::Client>(*port, shards, blocks, client_options());
   policy = std::make_unique<policy::Live>(config_, settings, client->settings(), *store);
-  admittance =
-      std::make_unique<Admittance>(Admittance::Deps{runtime_, *client, settings, *policy}, *store, is_filling_);
+  admittance = std::make_unique<access::Admittance>(
+      access::Admittance::Deps{config_.access, *runtime_.certificates, runtime_.gate.get(), nodes, *client, settings,
+                               *policy},
+      *store, is_filling_);
   const teams::OtherNodes other_nodes{nodes, [this](const std::string& label) { return liveness->up(label); }};
   teams = std::make_unique<teams::Service>(teams::Service::Deps{*client, settings, *policy, blocks, runtime_.gate.get(),
                                                                 external_.backends.get(), other_nodes},
@@ -101,7 +90,7 @@ Result<void> Metadata::open_groups() {
 
   group::NodeOptions options;
   options.label = runtime_.label;
-  options.members = group_members(config_, membership_.hashstate());
+  options.members = peers::group_members(config_, membership_.hashstate());
   options.shards = static_cast<std::uint16_t>(config_.raft.shards);
   // A token that yields the CA's key stays out of the handshake. The certificates keep other clusters away.
   if (!config_.tls.is_generated) options.cluster_token = config_.cluster.token;
@@ -110,7 +99,7 @@ Result<void> Metadata::open_groups() {
   options.listen_port = config_.raft.port;
   options.folder = config_.metadata.path;
   options.order = [hash = config::hash_of(config_)](std::span<const group::Member> members, std::string_view key) {
-    return order_members(members, key, hash);
+    return peers::order_members(members, key, hash);
   };
   options.records_follow = true;  // Repair reports its shards
   options.timings.beat = config_.raft.beat;
@@ -173,7 +162,7 @@ metadata::Pauses Metadata::pauses() const {
   return paused;
 }
 
-void Metadata::start(const admin::StatusDeps& cluster) {
+void Metadata::start() {
   policy->add_workers(*runtime_.watching);
   teams->add_workers(*runtime_.watching);
   runtime_.watching->add(settings.follow(client->settings(), metadata::kDeletionPaused.prefix,
@@ -181,7 +170,7 @@ void Metadata::start(const admin::StatusDeps& cluster) {
   runtime_.watching->add({.name = "settings.from_quorum",
                           .step = [this] { return follow_without_replica(*groups, settings); },
                           .every = std::chrono::seconds(2)});
-  runtime_.watching->spawn("node.admittance", admit(cluster));
+  runtime_.watching->spawn("node.admittance", admit());
 }
 
 void Metadata::note_pause(const std::vector<metadata::Setting>& /*changes*/) {
@@ -189,14 +178,14 @@ void Metadata::note_pause(const std::vector<metadata::Setting>& /*changes*/) {
 }
 
 /// The gate admits no user before it has the rights, so the configured rules allow nothing until they are checked.
-net::Task<> Metadata::admit(const admin::StatusDeps& cluster) {
+net::Task<> Metadata::admit() {
   constexpr Duration kLook = std::chrono::milliseconds(100);
   while (groups->ring()->epoch == 0) KR_CO_CHECK(co_await net::sleep_for(kLook));
   Result<> verdict = migrations::check_rules(config_.access, *store);
   for (; !verdict && verdict.error().retryable(); verdict = migrations::check_rules(config_.access, *store))
     KR_CO_CHECK(co_await net::sleep_for(kLook));
   if (verdict) verdict = co_await runtime_.ensure_administrator(client->settings());
-  if (verdict) verdict = co_await admittance->run(cluster);
+  if (verdict) verdict = co_await admittance->run(*runtime_.watching);
   if (!verdict && verdict.error().code == Code::kDenied) refuse_(verdict.error());
   co_return verdict;
 }
@@ -228,7 +217,7 @@ std::string Metadata::cluster_id() const {
 }
 
 // The constructor calls this before any member exists.
-peers::Nodes::Deps Metadata::transport(Runtime& runtime, Membership& membership) const {
+peers::Nodes::Deps Metadata::transport(Runtime& runtime, peers::Membership& membership) const {
   return {.self = runtime.label,
           .client = *runtime.client,
           .members = [&membership] { return membership.members(); },

@@ -6,24 +6,22 @@
 #include <mutex>
 #include <string>
 
-#include "src/node/admittance.h"
+#include "src/node/access/admittance.h"
 #include "src/node/backup/state.h"
-#include "src/node/external_services.h"
-#include "src/node/liveness.h"
-#include "src/node/membership.h"
 #include "src/node/metadata/client.h"
 #include "src/node/metadata/group_port.h"
 #include "src/node/metadata/machine.h"
 #include "src/node/metadata/settings_follower.h"
+#include "src/node/peers/liveness.h"
+#include "src/node/peers/membership.h"
 #include "src/node/peers/nodes.h"
+#include "src/node/policy/live.h"
+#include "src/node/runtime.h"
 #include "src/node/teams/service.h"
 #include "src/node/tracker/batcher.h"
 #include "storage/kv/store.h"
 
 namespace kraken::node {
-
-/// kDenied if the store is of another node, or has another number of shards. An empty `label` fits any.
-Result<> check_owner(const config::NodeConfig& config, const std::string& label, const kv::View& store);
 
 /// Called on the threads of the Raft groups; must not block.
 class ShardListener {
@@ -40,7 +38,7 @@ class Metadata final : private metadata::state::Observer, private metadata::Clus
   /// See Node::open.
   using Refusal = std::function<void(const Error&)>;
 
-  Metadata(Runtime& runtime, Membership& membership, ExternalServices& external, Refusal refuse)
+  Metadata(Runtime& runtime, peers::Membership& membership, ExternalServices& external, Refusal refuse)
       : nodes(transport(runtime, membership)),
         runtime_(runtime),
         membership_(membership),
@@ -48,8 +46,7 @@ class Metadata final : private metadata::state::Observer, private metadata::Clus
         refuse_(std::move(refuse)) {}
   ~Metadata() override { stop(); }
   Result<> open();
-  /// `cluster` outlives the runtime's tasks.
-  void start(const admin::StatusDeps& cluster);
+  void start();
   /// Stops the groups and flushes the store.
   void stop();
 
@@ -76,19 +73,19 @@ class Metadata final : private metadata::state::Observer, private metadata::Clus
   std::unique_ptr<tracker::PeerFeed> peer_feed;
   std::unique_ptr<metadata::Machine> machine;
   std::unique_ptr<group::Node> groups;
-  std::unique_ptr<Liveness> liveness;
+  std::unique_ptr<peers::Liveness> liveness;
   std::unique_ptr<metadata::GroupPort> port;
   std::unique_ptr<metadata::Client> client;
   std::unique_ptr<policy::Live> policy;
-  std::unique_ptr<Admittance> admittance;
+  std::unique_ptr<access::Admittance> admittance;
   std::unique_ptr<teams::Service> teams;
 
  private:
-  peers::Nodes::Deps transport(Runtime& runtime, Membership& membership) const;
+  peers::Nodes::Deps transport(Runtime& runtime, peers::Membership& membership) const;
   Result<> open_store();
   Result<> open_groups();
   metadata::ClientOptions client_options() const;
-  net::Task<> admit(const admin::StatusDeps& cluster);
+  net::Task<> admit();
   void note_pause(const std::vector<metadata::Setting>& changes);
 
   Result<> may_propose() const override;
@@ -103,7 +100,7 @@ class Metadata final : private metadata::state::Observer, private metadata::Clus
   void restored(metadata::ShardId shard, const kv::View& view) override;
 
   Runtime& runtime_;
-  Membership& membership_;
+  peers::Membership& membership_;
   ExternalServices& external_;
   const Refusal refuse_;
   const config::NodeConfig& config_ = runtime_.config;

@@ -2,17 +2,14 @@
 
 #include <utility>
 
-#include "config/host.h"
-#include "consensus/group/system_state.h"
 #include "src/node/access/await_settings.h"
 #include "src/node/health/outlook.h"
 #include "src/base/build_info.h"
 #include "src/base/events.h"
 #include "src/base/log.h"
 #include "src/node/migrations/migrations.h"
-#include "src/node/raft_priority.h"
+#include "src/node/metadata/raft_priority.h"
 #include "src/node/servers.h"
-#include "storage/kv/rocksdb/open.h"
 
 namespace kraken::node {
 
@@ -25,38 +22,13 @@ Result<std::unique_ptr<Part>> open_part(Arguments&&... arguments) {
   return part;
 }
 
-Result<> check_directory(const config::NodeConfig& config) {
-  const std::filesystem::path directory(config.metadata.path);
-  std::error_code error;
-  if (!std::filesystem::exists(directory / "CURRENT", error))
-    return error ? fail(Code::kIo, "{}: {}", directory.string(), error.message()) : Result<>();
-  auto store = kv::open_rocksdb(directory, {.read_only = true});
-  if (!store) store = kv::open_rocksdb(directory, {.read_only = true});  // a running node may have removed a file
-  if (!store) return std::unexpected(store.error().as(Code::kIo));
-  KR_CHECK(check_owner(config, config::own_label(config, config::host_identity()).value_or(""), **store));
-  KR_TRY(const auto applied, group::load_system_state(**store));
-  if (!applied) return {};  // the node checks when it joins
-  KR_CHECK(check_closed(config, **store));
-  KR_CHECK(migrations::check_logins_kept(config, **store));
-  return migrations::check_rules(config.access, **store);
-}
-
 }  // namespace
-
-Result<> check_data(const config::NodeConfig& config) {
-  const config::Access& access = config.access;
-  const Result<> checked = check_directory(config);
-  if (checked || checked.error().code == Code::kDenied) return checked;
-  if (access.open || (access.is_on() && !config::has_pattern_admin(access.rules))) return {};
-  return fail(Code::kUnavailable, "only the node's data can tell whether its `access` settings are safe, and it cannot be read: {}",
-              checked.error().detail);
-}
 
 /// Each part is built from those before it, and is null if opening the node failed earlier.
 class Node::Impl {
  public:
   std::unique_ptr<Runtime> runtime;
-  std::unique_ptr<Membership> membership;
+  std::unique_ptr<peers::Membership> membership;
   std::unique_ptr<ExternalServices> external;
   std::unique_ptr<Metadata> metadata;
   std::unique_ptr<Storage> storage;
@@ -70,7 +42,7 @@ class Node::Impl {
 
   Result<> open(config::NodeConfig config, Metadata::Refusal refuse) {
     KR_TRY(runtime, open_part<Runtime>(std::move(config)));
-    KR_TRY(membership, open_part<Membership>(*runtime));
+    KR_TRY(membership, open_part<peers::Membership>(runtime->config, runtime->label, *runtime->certificates, *runtime->own_address));
     external = std::make_unique<ExternalServices>(*runtime);
     KR_TRY(metadata, open_part<Metadata>(*runtime, *membership, *external, std::move(refuse)));
     KR_TRY(storage, open_part<Storage>(*runtime, *membership, *external, *metadata));
@@ -97,9 +69,9 @@ class Node::Impl {
     KR_CHECK(servers->start_admin());
     KR_CHECK(swarm->scheduler->start());
     KR_CHECK(servers->start());
-    metadata->start(servers->status());
+    metadata->start();
     runtime->workers.start();
-    prefer_raft_loop();
+    metadata::prefer_raft_loop();
     health->set_listening();
     events::record("started", runtime->label, fmt::format("version {} ({})", build_version(), build_commit()));
     log::info("node.listening", "label={} host={} words=\"Once all are ready: {}\"", runtime->label,

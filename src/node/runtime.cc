@@ -4,7 +4,7 @@
 #include "src/base/log.h"
 #include "src/base/problem_kinds.h"
 #include "src/node/access/founding/administrator.h"
-#include "src/node/node.h"
+#include "src/node/offline/preflight.h"
 
 namespace kraken::node {
 
@@ -28,7 +28,7 @@ Result<> Runtime::open() {
   http::ClientLimits within;
   within.certificates = certificates;
   client = std::make_unique<http::Client>(*pool, std::move(within));
-  own_address = std::make_unique<net::OwnAddress>(address_options(config, members));
+  own_address = std::make_unique<net::OwnAddress>(admin::address_options(config, members));
   KR_CHECK(net::block_on(loops->at(0).executor(), own_address->look()));
   watching = std::make_unique<net::WorkerScope>(workers, loops->at(0).executor());
   watching->add(own_address->watch());
@@ -91,6 +91,15 @@ void Runtime::reload(const config::NodeConfig& changed) {
     if (const auto taken = gate->take(changed.access); !taken)
       log::error("access.not_taken", "what=\"keeping the previous permissions\" error=\"{}\"", taken.error().detail);
   }
+}
+
+ExternalServices::ExternalServices(Runtime& runtime)
+    : client(std::make_unique<http::Client>(*runtime.pool, http::outbound())),
+      backends(std::make_unique<backend::Backends>(backend::Backends::make(runtime.config, *client, *runtime.pool))),
+      backend_health(std::make_unique<backend::HealthProbe>(*backends)),
+      upstreams(std::make_unique<backend::UpstreamWatch>(*backends)) {
+  runtime.watching->add(backend_health->watch());
+  runtime.watching->add(upstreams->watch());
 }
 
 }  // namespace kraken::node

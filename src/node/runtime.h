@@ -1,5 +1,5 @@
 #pragma once
-// What every part of a node uses: its configuration, threads, certificates, access control and HTTP client.
+// What every part of a node uses: its configuration, threads, certificates, access control and HTTP clients.
 
 #include <atomic>
 #include <memory>
@@ -15,6 +15,10 @@
 #include "src/node/access/founding/renewal.h"
 #include "src/node/access/gate.h"
 #include "src/node/metadata/settings.h"
+#include "src/node/replication/conflicts.h"
+#include "storage/backend/backends.h"
+#include "storage/backend/health_probe.h"
+#include "storage/backend/upstream_watch.h"
 
 namespace kraken::node {
 
@@ -47,6 +51,17 @@ class Runtime {
  private:
   Result<> check_identity() const;
   void set_peer_access(const config::NodeConfig& from);
+};
+
+/// What a node contacts outside its cluster: its backends, and the client that remotes and webhooks also use.
+struct ExternalServices {
+  explicit ExternalServices(Runtime& runtime);
+
+  std::unique_ptr<http::Client> client;
+  std::unique_ptr<backend::Backends> backends;  // Even an empty one can get a mirror by a reload.
+  std::unique_ptr<backend::HealthProbe> backend_health;
+  std::unique_ptr<backend::UpstreamWatch> upstreams;
+  remotes::Conflicts conflicts;
 };
 
 }  // namespace kraken::node

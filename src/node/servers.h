@@ -1,5 +1,6 @@
 #pragma once
-// A node's HTTP servers and the adapters behind their routes. listeners.cc connects routes and rules to them.
+// A node's HTTP servers, the handlers of their routes, and its rules. Each route's declaration (src/api) says which
+// ports have it.
 
 #include <memory>
 #include <mutex>
@@ -12,12 +13,12 @@
 #include "src/node/access/founding/exchange.h"
 #include "src/node/access/joining.h"
 #include "src/node/health.h"
-#include "src/node/install.h"
-#include "src/node/mirrors.h"
-#include "src/node/pause_relay.h"
 #include "src/node/peers/agents.h"
+#include "src/node/peers/pause_relay.h"
 #include "src/node/preheat/routes.h"
 #include "src/node/servers/console/rates.h"
+#include "src/node/servers/proxy/install.h"
+#include "src/node/servers/proxy/mirrors.h"
 #include "src/node/swarm.h"
 #include "src/node/teams/routes.h"
 
@@ -25,8 +26,8 @@ namespace kraken::node {
 
 class Servers {
  public:
-  Servers(Runtime& runtime, Membership& membership, ExternalServices& external, Metadata& metadata, Storage& storage,
-          BackgroundJobs& jobs, Swarm& swarm, Health& health)
+  Servers(Runtime& runtime, peers::Membership& membership, ExternalServices& external, Metadata& metadata,
+          Storage& storage, BackgroundJobs& jobs, Swarm& swarm, Health& health)
       : runtime_(runtime),
         membership_(membership),
         external_(external),
@@ -52,11 +53,11 @@ class Servers {
   void add_admin_routes(http::Router& router);
   void add_role_routes(http::Router& router);
   http::Rules rules(http::Ports ports);
-  Result<Installer> installer() const;
+  Result<proxy::Installer> installer() const;
   std::string install_command() const;
 
   Runtime& runtime_;
-  Membership& membership_;
+  peers::Membership& membership_;
   ExternalServices& external_;
   Metadata& metadata_;
   Storage& storage_;
@@ -72,10 +73,10 @@ class Servers {
   std::unique_ptr<access::Joining> joining_;
   std::unique_ptr<access::KeysExchange> keys_exchange_;
   console::RateHistory rates_;
-  std::unique_ptr<Mirrors> mirrors_;
+  std::unique_ptr<proxy::Mirrors> mirrors_;
   std::unique_ptr<preheat::Service> preheat_;
   http::ClientOutcomes outcomes_;
-  std::unique_ptr<PauseRelay> pause_relay_;
+  std::unique_ptr<peers::PauseRelay> pause_relay_;
   const peers::Agents agents_{
       {.nodes = metadata_.nodes, .client = *runtime_.client, .own = [this] { return swarm_.inventory.own(); }}};
   admin::StatusDeps status_;

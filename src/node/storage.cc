@@ -7,9 +7,9 @@
 #include "src/base/file.h"
 #include "src/base/log.h"
 #include "src/core/repository_pattern.h"
-#include "src/node/blob_disk_watch.h"
 #include "src/node/blobs/backends/backend_cache.h"
 #include "src/node/blobs/reading/reader.h"
+#include "src/node/health/blob_disk_watch.h"
 #include "src/node/upkeep/protection.h"
 #include "src/registry/oci/answers.h"
 
@@ -65,7 +65,7 @@ Result<void> Storage::open() {
   blobs = std::make_unique<blobs::Service>(std::move(options), membership_.ring(), *files, *metadata_.client, *peers,
                                            *runtime_.loops);
   blobs->add_workers(*runtime_.watching);
-  runtime_.watching->add(watch_blob_disk(*files, *runtime_.pool, *metadata_.groups));
+  runtime_.watching->add(admin::watch_blob_disk(*files, *runtime_.pool, *metadata_.groups));
   registry_blobs = std::make_unique<proxy::ClusterBlobs>(*blobs, *metadata_.client, *runtime_.client, runtime_.label,
                                                          metadata_.ways(config_.proxy.port));
   return open_catalog();

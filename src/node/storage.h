@@ -22,7 +22,7 @@ namespace kraken::node {
 
 class Storage {
  public:
-  Storage(Runtime& runtime, Membership& membership, ExternalServices& external, Metadata& metadata)
+  Storage(Runtime& runtime, peers::Membership& membership, ExternalServices& external, Metadata& metadata)
       : runtime_(runtime), membership_(membership), external_(external), metadata_(metadata) {}
   Result<> open();
 
@@ -54,7 +54,7 @@ class Storage {
   std::string owner_of_blobs() const;
 
   Runtime& runtime_;
-  Membership& membership_;
+  peers::Membership& membership_;
   ExternalServices& external_;
   Metadata& metadata_;
   const config::NodeConfig& config_ = runtime_.config;

@@ -38,7 +38,7 @@ PullTotals own_pull_totals() {
 
 }  // namespace
 
-Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Storage& storage)
+Swarm::Swarm(Runtime& runtime, peers::Membership& membership, Metadata& metadata, Storage& storage)
     : inventory({.agents = agents,
                  .nodes = metadata.nodes,
                  .pool = *runtime.pool,
@@ -59,7 +59,7 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
   batcher = std::make_unique<tracker::Batcher>(tracker::BatcherOptions{}, *metadata.peer_index, *metadata.peer_feed,
                                                *metadata.client, runtime.workers, runtime.loops->next().executor());
 
-  pieces = std::make_unique<OriginPieces>(*storage.blobs, *storage.files, *runtime.pool);
+  pieces = std::make_unique<tracker::OriginPieces>(*storage.blobs, *storage.files, *runtime.pool);
   p2p::SchedulerOptions options;
   options.host = membership.own_host();
   options.listen = &runtime.own_address->listen();
@@ -88,7 +88,7 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
       return signer->sign({"", swarm, id, {address, host}, system_clock().wall() + p2p::kCapabilityLasts}).value_or("");
     };
   }
-  copy_peer = std::make_unique<CopyPeer>(*storage.blobs, *storage.content, *holders);
+  copy_peer = std::make_unique<tracker::CopyPeer>(*storage.blobs, *storage.content, *holders);
   scheduler = std::make_unique<p2p::Scheduler>(runtime.loops->next(), *runtime.pool, std::move(options), *pieces,
                                                copy_peer.get());
   storage.blobs->set_swarm(

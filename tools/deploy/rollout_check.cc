@@ -2,7 +2,7 @@
 
 #include "config/exposure.h"
 #include "src/agent/agent.h"
-#include "src/node/node.h"
+#include "src/node/offline/preflight.h"
 #include "tools/admin_session.h"
 #include "tools/command.h"
 #include "tools/deploy/chart_check.h"
@@ -54,8 +54,8 @@ Result<> check_file_for_rollout(const std::string& file, const RolloutCheckArgum
     return agent::check_files(enrolled.config);
   }
   KR_TRY(const auto loaded, config::load_node(options));
-  Result<> checked = node::check_files(loaded.config);
-  if (checked) checked = node::check_data(loaded.config);
+  Result<> checked = admin::check_node_files(loaded.config);
+  if (checked) checked = admin::check_data(loaded.config);
   if (checked) checked = check_logins_are_expected(loaded.config.access, arguments.chart.host);
   if (!checked) return std::unexpected(std::move(checked).error().within(file));
   return {};

@@ -1,5 +1,3 @@
-#include "src/node/node.h"
-
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -9,6 +7,7 @@
 #include "src/api/registry.h"
 #include "src/base/problem_kinds.h"
 #include "src/net/own_address.h"
+#include "src/node/offline/preflight.h"
 #include "storage/kv/rocksdb/open.h"
 #include "tools/doctor/doctor.h"
 
@@ -37,7 +36,7 @@ class Node {
     check_process(metrics_, findings_);
     check_certificates(config_.tls, "node", findings_);
     if (!running_ && config_.access.is_on() && ::geteuid() == 0)  // other users cannot tell
-      for (const Error& fault : node::check_access_files(config_.access)) findings_.bad("access", fault.detail);
+      for (const Error& fault : admin::check_access_files(config_.access)) findings_.bad("access", fault.detail);
     if (!running_ && config_.access.is_on() && config_.p2p.access == "off")
       findings_.note("p2p.access", std::string(kOpenPeersText));
     check_cluster(own.value_or(""));
@@ -152,7 +151,7 @@ class Node {
     const auto members = config::members(config_);
     if (!members) return findings_.bad("hashstate", members.error().detail);
     Bind bind{.key = "node.host",
-              .addresses = node::address_options(config_, *members),
+              .addresses = admin::address_options(config_, *members),
               .others = {},
               .ports = {config_.proxy.port, config_.origin.port, config_.origin.peer_port, config_.tracker.port,
                         config_.build_index.port, config_.raft.port, config_.admin.port, config_.proxy.balanced_port,

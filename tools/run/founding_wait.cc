@@ -4,7 +4,7 @@
 #include "src/base/backoff.h"
 #include "src/base/log.h"
 #include "src/base/printable.h"
-#include "src/node/node.h"
+#include "src/node/offline/preflight.h"
 #include "tools/run/narrator.h"
 #include "tools/run/service_manager.h"
 #include "tools/run/signals.h"
@@ -29,7 +29,7 @@ Result<> FoundingWait::obtain(const config::NodeConfig& config, const std::strin
     }
     return !stops_within(Backoff{std::chrono::milliseconds(100), std::chrono::seconds(1)}.after(rounds));
   };
-  KR_TRY(lock_, node::obtain_keys(config, label, loops, pause));
+  KR_TRY(lock_, admin::obtain_keys(config, label, loops, pause));
   return {};
 }
 

@@ -1,1 +1,1 @@
-kraken_directory(DEPS kraken_src_node_blobs kraken_consensus_group kraken_storage_kv_rocksdb)
+kraken_directory(DEPS kraken_src_node_migrations kraken_storage_kv_rocksdb)

@@ -1,1 +1,1 @@
-kraken_directory(DEPS kraken_src_node_metadata kraken_src_api)
+kraken_directory(DEPS kraken_src_node_metadata kraken_src_api kraken_consensus_group kraken_storage_backend)

@@ -1,1 +1,1 @@
-kraken_directory(DEPS kraken_src_node_upkeep)
+kraken_directory(DEPS kraken_src_node_access kraken_src_node_upkeep)

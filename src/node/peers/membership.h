@@ -8,16 +8,21 @@
 #include <string>
 #include <vector>
 
+#include "config/load.h"
 #include "consensus/group/node.h"
 #include "src/core/ring/current.h"
+#include "src/net/certificates.h"
+#include "src/net/own_address.h"
 #include "src/node/peers/nodes.h"
-#include "src/node/runtime.h"
 
-namespace kraken::node {
+namespace kraken::peers {
 
 class Membership {
  public:
-  explicit Membership(Runtime& runtime) : runtime_(runtime) {}
+  /// `config` is the node's at its start, and `label` its own. The references outlive this.
+  Membership(const config::NodeConfig& config, std::string label, net::Certificates& certificates,
+             net::OwnAddress& own_address)
+      : config_(config), label_(std::move(label)), certificates_(certificates), own_address_(own_address) {}
   Result<> open();
 
   /// The configured ring, until group 0 has adopted one.
@@ -28,16 +33,18 @@ class Membership {
   bool is_removed() const { return is_removed_; }
   std::vector<config::Member> hashstate() const;
   Result<> set_hashstate(const config::NodeConfig& config, group::Node& groups);
-  std::string own_host() const { return ring_.host_of(runtime_.label).value_or(config_.node.host); }
+  std::string own_host() const { return ring_.host_of(label_).value_or(config_.node.host); }
   /// Those of the ring, and those that are leaving it.
-  std::vector<peers::Member> members() const;
+  std::vector<Member> members() const;
   std::vector<std::string> node_addresses() const;
   /// Forgets a removed node that no longer responds. Returns false if `adopted` still needs it.
   bool forget_left(const std::string& label, const group::AdoptedRing& adopted);
 
  private:
-  Runtime& runtime_;
-  const config::NodeConfig& config_ = runtime_.config;
+  const config::NodeConfig& config_;
+  const std::string label_;
+  net::Certificates& certificates_;
+  net::OwnAddress& own_address_;
   ring::CurrentRing ring_;
   std::atomic<bool> is_removed_{false};
   mutable std::mutex mutex_;  // guards the rest
@@ -45,4 +52,4 @@ class Membership {
   std::map<std::string, ring::Member> left_;  // removed from the ring, but possibly still running
 };
 
-}  // namespace kraken::node
+}  // namespace kraken::peers

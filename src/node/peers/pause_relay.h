@@ -7,7 +7,7 @@
 #include "src/node/peers/nodes.h"
 #include "storage/backend/pauses.h"
 
-namespace kraken::node {
+namespace kraken::peers {
 
 /// Takes the other nodes' notices.
 void add_pauses_route(http::Router& router, const backend::Pauses& pauses);
@@ -15,7 +15,7 @@ void add_pauses_route(http::Router& router, const backend::Pauses& pauses);
 class PauseRelay {
  public:
   /// `nodes` outlives it.
-  PauseRelay(backend::Pauses pauses, const peers::Nodes& nodes, net::Executor loop);
+  PauseRelay(backend::Pauses pauses, const Nodes& nodes, net::Executor loop);
   const backend::Pauses& pauses() const { return pauses_; }
   /// Not on a loop.
   void stop();
@@ -25,8 +25,8 @@ class PauseRelay {
   net::Task<void> send(std::string label, backend::Pauses::Notice notice);
 
   const backend::Pauses pauses_;
-  const peers::Nodes& nodes_;
+  const Nodes& nodes_;
   net::Scope scope_;
 };
 
-}  // namespace kraken::node
+}  // namespace kraken::peers

@@ -4,20 +4,21 @@
 // With logins, a node writes that record, and gives its gate the stored users and permissions.
 // Without them, it serves no client while the record exists or may exist. It removes the record once every member has
 // `access.open`. Meanwhile it keeps voting and serving other nodes, so that the nodes can be restarted one at a time.
-// Threads: any; `run` on the runtime's `watching` scope.
+// Threads: any; `run` on the loop of its scope.
 
 #include <atomic>
 #include <mutex>
 #include <string>
 #include <vector>
 
-#include "src/node/health/status.h"
+#include "config/config.h"
+#include "src/node/access/gate.h"
 #include "src/node/metadata/client.h"
 #include "src/node/metadata/settings_follower.h"
+#include "src/node/peers/nodes.h"
 #include "src/node/policy/live.h"
-#include "src/node/runtime.h"
 
-namespace kraken::node {
+namespace kraken::access {
 
 /// kDenied if the node's data is of a closed cluster, and `config` has neither logins nor `access.open`. Another error:
 /// the data cannot tell. Blocks.
@@ -30,7 +31,10 @@ class Admittance {
  public:
   /// All of them outlive it.
   struct Deps {
-    Runtime& runtime;
+    const config::Access& config;  // as it was at the start
+    const net::Certificates& certificates;
+    Gate* gate;  // null without logins
+    const peers::Nodes& nodes;
     metadata::Client& client;
     metadata::SettingsFollower& followed;
     policy::Live& policy;
@@ -39,9 +43,9 @@ class Admittance {
   /// `is_filling`: the node came without data, and may not have all of its rows yet.
   Admittance(Deps deps, const kv::View& store, bool is_filling);
 
-  /// Ends once the node knows the record, and leaves workers that follow it.
+  /// Ends once the node knows the record, and leaves workers in `scope` that follow it.
   /// kDenied: the cluster turned out to be closed, and the node must exit. REQUIRES: the node has joined.
-  net::Task<> run(const admin::StatusDeps& cluster);
+  net::Task<> run(net::WorkerScope& scope);
 
   /// Whether a reload may take `access`.
   Result<> check(const config::Access& access) const;
@@ -55,21 +59,20 @@ class Admittance {
   http::Rule rule() const;
 
  private:
-  bool has_logins() const { return deps_.runtime.gate != nullptr; }
+  bool has_logins() const { return deps_.gate != nullptr; }
   bool is_exempt(const http::Operation& operation) const;
   void note_record();
   /// From now on, the gate gets the rights of each snapshot.
   void share_rights();
   net::Task<> catch_up();
   net::Task<> close();
-  net::Task<> reopen(const admin::StatusDeps& cluster);
+  net::Task<> reopen();
 
   const Deps deps_;
-  const config::Access& access_ = deps_.runtime.config.access;
   std::atomic<bool> is_closed_{false};
   std::atomic<bool> is_known_{false};  // this node's rows are recent enough to go by
   mutable std::mutex mutex_;
   std::vector<std::string> not_open_;  // labels; guarded by mutex_
 };
 
-}  // namespace kraken::node
+}  // namespace kraken::access

@@ -7,7 +7,7 @@
 
 #include "consensus/group/node.h"
 
-namespace kraken::node {
+namespace kraken::peers {
 
 class Liveness {
  public:
@@ -37,4 +37,4 @@ class Liveness {
   std::map<std::string, Contact> contacts_;
 };
 
-}  // namespace kraken::node
+}  // namespace kraken::peers

@@ -1,4 +1,4 @@
-#include "src/node/raft_priority.h"
+#include "src/node/metadata/raft_priority.h"
 
 #include <sys/resource.h>
 #include <unistd.h>
@@ -8,7 +8,7 @@
 #include "src/base/file.h"
 #include "src/base/log.h"
 
-namespace kraken::node {
+namespace kraken::metadata {
 
 void prefer_raft_loop() {
   constexpr int kNiceSteps = 10;  // about ten times the share of CPU time
@@ -32,4 +32,4 @@ void prefer_raft_loop() {
   for (const id_t thread : others) ::setpriority(PRIO_PROCESS, thread, usual + kNiceSteps);
 }
 
-}  // namespace kraken::node
+}  // namespace kraken::metadata

@@ -1,9 +1,9 @@
-#include "src/node/copy_peer.h"
+#include "src/node/tracker/copy_peer.h"
 
 #include "src/node/blobs/reading/describer.h"
 #include "src/p2p/window.h"
 
-namespace kraken::node {
+namespace kraken::tracker {
 namespace {
 
 class DownloadReader final : public blobs::SwarmReader {
@@ -76,4 +76,4 @@ net::Task<std::string> CopyPeer::part(std::string ns, Digest digest, std::uint64
   co_return co_await content::read_all(*source, bytes);
 }
 
-}  // namespace kraken::node
+}  // namespace kraken::tracker

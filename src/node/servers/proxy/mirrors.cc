@@ -1,4 +1,4 @@
-#include "src/node/mirrors.h"
+#include "src/node/servers/proxy/mirrors.h"
 
 #include "config/host.h"
 #include "config/registry_name.h"
@@ -10,7 +10,7 @@
 #include "src/api/uber.h"
 #include "src/registry/oci/mirror_request.h"
 
-namespace kraken::node {
+namespace kraken::proxy {
 namespace {
 
 bool adds_content(const http::Operation& operation) {
@@ -139,4 +139,4 @@ void add_registries_route(http::Router& router, const Mirrors& mirrors) {
   serve(api::kBuildIndex.registries, &Mirrors::describe);
 }
 
-}  // namespace kraken::node
+}  // namespace kraken::proxy

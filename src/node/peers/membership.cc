@@ -1,20 +1,20 @@
-#include "src/node/membership.h"
+#include "src/node/peers/membership.h"
 
 #include <algorithm>
 #include <set>
 
 #include "src/base/events.h"
 #include "src/base/log.h"
-#include "src/node/placement.h"
+#include "src/node/peers/placement.h"
 
-namespace kraken::node {
+namespace kraken::peers {
 
 Result<> Membership::open() {
   KR_TRY(members_, config::members(config_));
   KR_TRY(ring::Ring ring, config::ring_of(config_));
   ring_.set(std::move(ring));
   for (const config::Member& member : members_)
-    if (member.label == runtime_.label) ring_.found(runtime_.label, member.host);
+    if (member.label == label_) ring_.found(label_, member.host);
   return {};
 }
 
@@ -22,9 +22,9 @@ bool Membership::adopt(const group::AdoptedRing& adopted) {
   if (adopted.epoch == 0) return false;
   std::set<std::string> labels;  // the hashstate adds those that are about to join
   for (const group::RingNode& node : adopted.nodes) labels.insert(node.label);
-  is_removed_ = !labels.contains(runtime_.label);
+  is_removed_ = !labels.contains(label_);
   for (const config::Member& member : hashstate()) labels.insert(member.label);
-  runtime_.certificates->trust().set_nodes(std::move(labels));
+  certificates_.trust().set_nodes(std::move(labels));
   std::vector<ring::Member> leaving;
   auto ring = ring_of(adopted, config::hash_of(config_), leaving);
   if (!ring) {
@@ -53,10 +53,10 @@ std::vector<config::Member> Membership::hashstate() const {
 Result<> Membership::set_hashstate(const config::NodeConfig& config, group::Node& groups) {
   KR_CHECK(config::ring_of(config));
   KR_TRY(auto members, config::members(config));
-  const auto own = std::ranges::find(members, runtime_.label, &config::Member::label);
+  const auto own = std::ranges::find(members, label_, &config::Member::label);
   if (config.hashstate.empty() || own == members.end() || own->host != own_host())
     return fail(Code::kInvalidArgument,
-                "the hashstate no longer lists this node as {} at {}; that change requires a restart", runtime_.label,
+                "the hashstate no longer lists this node as {} at {}; that change requires a restart", label_,
                 own_host());
   auto wanted = group_members(config_, members);
   const auto swap = [&] {
@@ -69,8 +69,8 @@ Result<> Membership::set_hashstate(const config::NodeConfig& config, group::Node
   return taken;
 }
 
-std::vector<peers::Member> Membership::members() const {
-  std::vector<peers::Member> all;
+std::vector<Member> Membership::members() const {
+  std::vector<Member> all;
   const auto ring = ring_.get();
   for (const ring::Member& member : ring->members())
     all.push_back(
@@ -82,9 +82,9 @@ std::vector<peers::Member> Membership::members() const {
 }
 
 std::vector<std::string> Membership::node_addresses() const {
-  std::vector<std::string> addresses = runtime_.own_address->now().listen.own;
+  std::vector<std::string> addresses = own_address_.now().listen.own;
   for (const config::Member& member : hashstate()) addresses.push_back(member.host);
-  for (const peers::Member& member : members()) addresses.push_back(member.host);
+  for (const Member& member : members()) addresses.push_back(member.host);
   return addresses;
 }
 
@@ -95,4 +95,4 @@ bool Membership::forget_left(const std::string& label, const group::AdoptedRing&
   return true;
 }
 
-}  // namespace kraken::node
+}  // namespace kraken::peers

@@ -1,4 +1,4 @@
-// The functions of node.h that run before a node opens.
+#include "src/node/offline/preflight.h"
 
 #include <fmt/ranges.h>
 #include <unistd.h>
@@ -7,17 +7,23 @@
 #include <vector>
 
 #include "config/exposure.h"
+#include "config/host.h"
+#include "consensus/group/identity.h"
+#include "consensus/group/system_state.h"
 #include "src/base/secret.h"
+#include "src/net/own_address.h"
 #include "src/net/tls_check.h"
+#include "src/node/access/admittance.h"
 #include "src/node/access/audit.h"
 #include "src/node/access/founding/founding.h"
 #include "src/node/access/founding/tls_directory.h"
 #include "src/node/access/gate.h"
-#include "src/node/node.h"
+#include "src/node/migrations/migrations.h"
 #include "storage/backend/factory.h"
 #include "storage/backend/s3/s3_bucket.h"
+#include "storage/kv/rocksdb/open.h"
 
-namespace kraken::node {
+namespace kraken::admin {
 namespace {
 
 void add_with_sides(const config::Backend& entry, std::vector<const config::Backend*>& entries) {
@@ -86,9 +92,25 @@ Result<> check_audit_log(const config::NodeConfig& node) {
   return writable;
 }
 
+Result<> check_metadata_directory(const config::NodeConfig& config) {
+  const std::filesystem::path directory(config.metadata.path);
+  std::error_code error;
+  if (!std::filesystem::exists(directory / "CURRENT", error))
+    return error ? fail(Code::kIo, "{}: {}", directory.string(), error.message()) : Result<>();
+  auto store = kv::open_rocksdb(directory, {.read_only = true});
+  if (!store) store = kv::open_rocksdb(directory, {.read_only = true});  // a running node may have removed a file
+  if (!store) return std::unexpected(store.error().as(Code::kIo));
+  KR_CHECK(check_owner(config, config::own_label(config, config::host_identity()).value_or(""), **store));
+  KR_TRY(const auto applied, group::load_system_state(**store));
+  if (!applied) return {};  // the node checks when it joins
+  KR_CHECK(access::check_closed(config, **store));
+  KR_CHECK(migrations::check_logins_kept(config, **store));
+  return migrations::check_rules(config.access, **store);
+}
+
 }  // namespace
 
-Result<> check_files(const config::NodeConfig& config) {
+Result<> check_node_files(const config::NodeConfig& config) {
   std::vector<std::string> errors;
   const auto note = [&errors](std::string_view key, const auto& checked) {
     if (!checked) errors.push_back(key.empty() ? checked.error().detail : checked.error().within(key).detail);
@@ -128,4 +150,28 @@ Result<UniqueFd> obtain_keys(const config::NodeConfig& config, const std::string
   return lock;
 }
 
-}  // namespace kraken::node
+Result<> check_data(const config::NodeConfig& config) {
+  const config::Access& access = config.access;
+  const Result<> checked = check_metadata_directory(config);
+  if (checked || checked.error().code == Code::kDenied) return checked;
+  if (access.open || (access.is_on() && !config::has_pattern_admin(access.rules))) return {};
+  return fail(Code::kUnavailable,
+              "only the node's data can tell whether its `access` settings are safe, and it cannot be read: {}",
+              checked.error().detail);
+}
+
+Result<> check_owner(const config::NodeConfig& config, const std::string& label, const kv::View& store) {
+  KR_TRY(const auto loaded, group::load_identity(store));
+  if (!loaded.identity) return {};
+  if (!label.empty() && label != loaded.identity->label)
+    return fail(Code::kDenied,
+                "the metadata directory belongs to node {}, but this configuration is of node {}; restore its "
+                "hashstate or node.label, or set metadata.path to this node's own directory",
+                loaded.identity->label, label);
+  if (config.raft.shards == loaded.identity->shards) return {};
+  return fail(Code::kDenied,
+              "raft.shards is {}, but the number cannot change; set it to {}, as in the metadata directory",
+              config.raft.shards, loaded.identity->shards);
+}
+
+}  // namespace kraken::admin

@@ -12,7 +12,7 @@
 #include "src/base/error.h"
 #include "src/core/ring/ring.h"
 
-namespace kraken::node {
+namespace kraken::peers {
 
 std::vector<group::Member> group_members(const config::NodeConfig& config, const std::vector<config::Member>& members);
 /// The active nodes of an adopted ring; `leaving` gets the others.
@@ -20,4 +20,4 @@ Result<ring::Ring> ring_of(const group::AdoptedRing& adopted, ring::Hash hash, s
 /// Best labels first for a shard's key, as the groups want it.
 std::vector<std::string> order_members(std::span<const group::Member> members, std::string_view key, ring::Hash hash);
 
-}  // namespace kraken::node
+}  // namespace kraken::peers

@@ -1,6 +1,6 @@
-#include "src/node/placement.h"
+#include "src/node/peers/placement.h"
 
-namespace kraken::node {
+namespace kraken::peers {
 
 Result<ring::Ring> ring_of(const group::AdoptedRing& adopted, ring::Hash hash, std::vector<ring::Member>& leaving) {
   std::vector<ring::Member> active;
@@ -24,4 +24,4 @@ std::vector<std::string> order_members(std::span<const group::Member> members, s
   return out;
 }
 
-}  // namespace kraken::node
+}  // namespace kraken::peers

@@ -1,10 +1,10 @@
-#include "src/node/pause_relay.h"
+#include "src/node/peers/pause_relay.h"
 
 #include "src/api/binder.h"
 #include "src/api/nodes.h"
 #include "src/base/log.h"
 
-namespace kraken::node {
+namespace kraken::peers {
 namespace {
 
 constexpr std::size_t kNoticesAtOnce = 128;
@@ -16,7 +16,7 @@ net::Task<> receive_notice(const backend::Pauses& pauses, http::Exchange& exchan
 
 }  // namespace
 
-PauseRelay::PauseRelay(backend::Pauses pauses, const peers::Nodes& nodes, net::Executor loop)
+PauseRelay::PauseRelay(backend::Pauses pauses, const Nodes& nodes, net::Executor loop)
     : pauses_(std::move(pauses)), nodes_(nodes), scope_(std::move(loop)) {
   pauses_.set_publisher(std::bind_front(&PauseRelay::publish, this));
 }
@@ -36,7 +36,7 @@ void PauseRelay::publish(const backend::Pauses::Notice& notice) {
   if (notice.refusals > 0)
     log::info("backend.paused", "ms={} on_all_nodes={} error=\"{}\"", notice.milliseconds, is_sent, notice.detail);
   if (!is_sent) return;
-  for (const peers::Member& member : nodes_.members())
+  for (const Member& member : nodes_.members())
     if (member.label != nodes_.self() && !member.leaves) scope_.spawn("node.pause_notice", send(member.label, notice));
 }
 
@@ -46,4 +46,4 @@ net::Task<void> PauseRelay::send(std::string label, backend::Pauses::Notice noti
   co_return Result<>();
 }
 
-}  // namespace kraken::node
+}  // namespace kraken::peers

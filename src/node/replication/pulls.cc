@@ -1,9 +1,9 @@
-#include "src/node/pulls.h"
+#include "src/node/replication/pulls.h"
 
 #include <algorithm>
 #include <map>
 
-namespace kraken::node {
+namespace kraken::remotes {
 
 Pulls::Pulls(Deps deps, net::Workers& workers, net::Loop& loop)
     : deps_(std::move(deps)),
@@ -64,4 +64,4 @@ net::Task<void> Pulls::pass_on() {
   co_return Result<>();
 }
 
-}  // namespace kraken::node
+}  // namespace kraken::remotes

@@ -11,7 +11,7 @@
 #include "src/registry/oci/registry.h"
 #include "storage/backend/backends.h"
 
-namespace kraken::node {
+namespace kraken::proxy {
 
 class Mirrors final : public registry::Mirrors {
  public:
@@ -46,4 +46,4 @@ class Mirrors final : public registry::Mirrors {
 
 void add_registries_route(http::Router& router, const Mirrors& mirrors);
 
-}  // namespace kraken::node
+}  // namespace kraken::proxy

@@ -1,11 +1,11 @@
-#include "src/node/origin_pieces.h"
+#include "src/node/tracker/origin_pieces.h"
 
 #include "src/node/blobs/reading/piece_hashes.h"
 #include "src/node/blobs/reading/reader.h"
 #include "src/node/blobs/upkeep/replicas.h"
 
 
-namespace kraken::node {
+namespace kraken::tracker {
 namespace {
 
 class OriginTorrent final : public p2p::Torrent {
@@ -88,4 +88,4 @@ net::Task<std::shared_ptr<p2p::Torrent>> OriginPieces::create(const TorrentInfo&
   co_return fail(Code::kUnsupported, "a node downloads {} only into an upload", info.metainfo.digest.str());
 }
 
-}  // namespace kraken::node
+}  // namespace kraken::tracker

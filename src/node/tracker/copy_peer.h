@@ -8,11 +8,11 @@
 #include "src/p2p/scheduler.h"
 #include "src/registry/content/store.h"
 
-namespace kraken::node {
+namespace kraken::tracker {
 
 class CopyPeer final : public p2p::Announcer {
  public:
-  CopyPeer(blobs::Service& blobs, const content::Store& store, tracker::HolderDirectory& holders)
+  CopyPeer(blobs::Service& blobs, const content::Store& store, HolderDirectory& holders)
       : blobs_(blobs), store_(store), holders_(holders) {}
 
   /// For blobs::JoinSwarm.
@@ -28,7 +28,7 @@ class CopyPeer final : public p2p::Announcer {
  private:
   blobs::Service& blobs_;
   const content::Store& store_;
-  tracker::HolderDirectory& holders_;
+  HolderDirectory& holders_;
 };
 
-}  // namespace kraken::node
+}  // namespace kraken::tracker

@@ -1,4 +1,4 @@
-#include "src/node/admittance.h"
+#include "src/node/access/admittance.h"
 
 #include <fmt/ranges.h>
 
@@ -11,7 +11,7 @@
 #include "src/node/metadata/state/tables.h"
 #include "src/node/peers/nodes.h"
 
-namespace kraken::node {
+namespace kraken::access {
 namespace {
 
 using metadata::kClosed;
@@ -19,11 +19,6 @@ using metadata::kClosed;
 constexpr Duration kLookSoon = std::chrono::milliseconds(100);
 constexpr Duration kLookAgain = std::chrono::seconds(1);
 constexpr const char* kOpenMode = "open";
-
-net::Task<peers::Responses<admin::PeerSummary>> ask_for_settings(const admin::StatusDeps& cluster) {
-  admin::PeerSummary own{.settings = cluster.settings()};
-  return cluster.nodes->call_all(api::kStatus.peer(api::Status::OfAgents()), peers::ready(std::move(own)));
-}
 
 Result<> check_against_record(const config::Access& access, bool is_closed) {
   if (!is_closed || access.is_on() || access.open) return {};
@@ -63,25 +58,24 @@ Admittance::Admittance(Deps deps, const kv::View& store, bool is_filling) : deps
     is_known_ = !is_filling && (is_closed_ || !deps_.client.may_propose());
   } else {
     // The cluster may have been closed while this node was away. Nodes with logins then talk to it only over TLS.
-    is_known_ = deps_.runtime.certificates->client() == nullptr;
+    is_known_ = deps_.certificates.client() == nullptr;
   }
 }
 
 void Admittance::note_record() { is_closed_ = !deps_.followed.below(kClosed.prefix).empty(); }
 
 void Admittance::share_rights() {
-  deps_.policy.subscribe([gate = deps_.runtime.gate](const policy::Snapshot& now, const policy::Snapshot& before) {
+  deps_.policy.subscribe([gate = deps_.gate](const policy::Snapshot& now, const policy::Snapshot& before) {
     const bool is_same = before.has_rows() && now.rights() == before.rights() &&
                          now.version<config::AccessRule>() == before.version<config::AccessRule>();
-    if (now.has_rows() && !is_same) gate->share(access::Directory::of(now));
+    if (now.has_rows() && !is_same) gate->share(Directory::of(now));
   });
 }
 
-net::Task<> Admittance::run(const admin::StatusDeps& cluster) {
+net::Task<> Admittance::run(net::WorkerScope& scope) {
   const metadata::Settings settings = deps_.client.settings();
-  net::WorkerScope& scope = *deps_.runtime.watching;
   scope.add(deps_.followed.follow(settings, kClosed.prefix, [this](const auto&) { note_record(); }));
-  if (has_logins()) deps_.runtime.gate->set_first_rules(access::rules_of_new_cluster());
+  if (has_logins()) deps_.gate->set_first_rules(rules_of_new_cluster());
 
   while (!is_known_) {
     auto learned = co_await catch_up();
@@ -95,9 +89,9 @@ net::Task<> Admittance::run(const admin::StatusDeps& cluster) {
   }
   if (has_logins()) share_rights();
 
-  if (has_logins() || access_.open)
+  if (has_logins() || deps_.config.open)
     scope.add({.name = "access.record",
-               .step = [this, &cluster] { return has_logins() ? close() : reopen(cluster); },
+               .step = [this] { return has_logins() ? close() : reopen(); },
                .pause = [this] { return has_logins() && !is_closed_ ? kLookSoon : kLookAgain; },
                .first = net::Worker::kAtOnce});
   co_return Result<>();
@@ -113,23 +107,25 @@ net::Task<> Admittance::catch_up() {
     KR_CO_CHECK(deps_.client.may_propose());
   }
   KR_CO_CHECK(co_await deps_.followed.catch_up(deps_.client.settings(), kClosed.of()));
-  co_return check_against_record(access_, is_closed_);
+  co_return check_against_record(deps_.config, is_closed_);
 }
 
 net::Task<> Admittance::close() {
   // Nothing can be written before the migration, which stores the record and the first rules itself.
   if (is_closed_ || !deps_.client.may_propose()) co_return Result<>();
   const metadata::Settings settings = deps_.client.settings();
-  KR_CO_CHECK(co_await deps_.runtime.gate->store_first_rules(settings));
+  KR_CO_CHECK(co_await deps_.gate->store_first_rules(settings));
   KR_CO_TRY(const bool is_first, co_await settings.put(kClosed.of(), "", std::uint64_t{0}));
   if (is_first) log::info("access.closed", "what=\"every node of this cluster now requires logins\"");
   co_return Result<>();
 }
 
-net::Task<> Admittance::reopen(const admin::StatusDeps& cluster) {
+net::Task<> Admittance::reopen() {
   const auto record = deps_.followed.below(kClosed.prefix);
   if (record.empty()) co_return Result<>();
-  KR_CO_TRY(auto answers, co_await ask_for_settings(cluster));
+  admin::PeerSummary own{.settings = {{"access", access_mode(deps_.config)}}};
+  auto asking = deps_.nodes.call_all(api::kStatus.peer(api::Status::OfAgents()), peers::ready(std::move(own)));
+  KR_CO_TRY(auto answers, co_await std::move(asking));
   std::vector<std::string> not_open;
   for (std::size_t i = 0; i < answers.values.size(); ++i)
     if (answers.values[i].settings["access"] != kOpenMode) not_open.push_back(answers.labels[i]);
@@ -141,7 +137,7 @@ net::Task<> Admittance::reopen(const admin::StatusDeps& cluster) {
   if (!not_open.empty()) co_return Result<>();
   KR_CO_TRY(const bool is_first, co_await deps_.client.settings().erase(kClosed.of(), record.front().revision));
   if (!is_first) co_return Result<>();
-  events::record("access", deps_.runtime.label, "opened the cluster, because every node has access.open");
+  events::record("access", deps_.nodes.self(), "opened the cluster, because every node has access.open");
   log::info("access.opened", "what=\"every node has access.open, so this cluster no longer requires logins\"");
   co_return Result<>();
 }
@@ -154,7 +150,7 @@ Result<> Admittance::check(const config::Access& access) const {
 }
 
 bool Admittance::admits() const {
-  return has_logins() ? !deps_.runtime.gate->shared_state().empty() : is_known_ && !is_closed_;
+  return has_logins() ? !deps_.gate->shared_state().empty() : is_known_ && !is_closed_;
 }
 
 std::string Admittance::why_not_admitting() const {
@@ -164,7 +160,7 @@ std::string Admittance::why_not_admitting() const {
     return "this node has no logins, and cannot tell yet whether its cluster requires them; /readyz on its admin port "
            "says what it waits for";
   if (!is_closed_) return "this node has no logins, and needs a quorum to learn whether its cluster requires them";
-  if (!access_.open)
+  if (!deps_.config.open)
     return "the cluster now requires logins, and this node has none; restart it with the `access` section of the "
            "other nodes";
   const std::scoped_lock lock(mutex_);
@@ -180,12 +176,12 @@ bool Admittance::is_exempt(const http::Operation& operation) const {
     return true;
   // The quorum may depend on a node that still needs the CA. It proves cluster.token.
   if (route.path == api::kCredentials.node_authority.path) return true;
-  const net::Certificates& certificates = *deps_.runtime.certificates;
+  const net::Certificates& certificates = deps_.certificates;
   const auto own = net::Identity::parse(certificates.identity());
   if (!own || !operation.way.is_certified || !own->has_mate(operation.way.identity, "node")) return false;
   const auto caller = net::Identity::parse(operation.way.identity);
   // Without a gate, nothing would limit a request that a node has forwarded for a client.
-  return caller && certificates.trust().has_node(caller->label) && !access::is_for_client(operation);
+  return caller && certificates.trust().has_node(caller->label) && !is_for_client(operation);
 }
 
 http::Rule Admittance::rule() const {
@@ -193,4 +189,4 @@ http::Rule Admittance::rule() const {
           [this](http::Operation&) { return refuse_until_admitting(why_not_admitting()); }};
 }
 
-}  // namespace kraken::node
+}  // namespace kraken::access

@@ -1,4 +1,4 @@
-#include "src/node/install.h"
+#include "src/node/servers/proxy/install.h"
 
 #include <install_script.h>  // generated: kInstallScript
 
@@ -12,7 +12,7 @@
 #include "src/net/certificates.h"
 #include "src/registry/content/sender.h"
 
-namespace kraken::node {
+namespace kraken::proxy {
 namespace {
 
 constexpr std::string_view kSettingsMarker = "# CLUSTER SETTINGS\n";
@@ -81,4 +81,4 @@ void add_install_routes(http::Router& router, const content::Store& store,
              [installer, &store](http::Exchange& exchange) { return send_package(exchange, store, installer()); });
 }
 
-}  // namespace kraken::node
+}  // namespace kraken::proxy

@@ -1,4 +1,4 @@
-#include "src/node/blob_disk_watch.h"
+#include "src/node/health/blob_disk_watch.h"
 
 #include <atomic>
 #include <memory>
@@ -9,7 +9,7 @@
 #include "src/base/log.h"
 #include "src/net/scope.h"
 
-namespace kraken::node {
+namespace kraken::admin {
 namespace {
 
 class BlobDiskWatch {
@@ -69,4 +69,4 @@ net::Worker watch_blob_disk(const blob::Store& store, net::FilePool& pool, group
           .every = std::chrono::seconds(2)};
 }
 
-}  // namespace kraken::node
+}  // namespace kraken::admin

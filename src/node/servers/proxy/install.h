@@ -18,7 +18,7 @@ namespace kraken::net {
 class Certificates;
 }
 
-namespace kraken::node {
+namespace kraken::proxy {
 
 struct Installer {
   const config::NodeConfig* config = nullptr;
@@ -36,4 +36,4 @@ std::string fetch_command(const config::NodeConfig& config, const std::string& h
 void add_install_routes(http::Router& router, const content::Store& store,
                         const std::function<Result<Installer>()>& installer);
 
-}  // namespace kraken::node
+}  // namespace kraken::proxy

@@ -1,8 +1,8 @@
-#include "src/node/liveness.h"
+#include "src/node/peers/liveness.h"
 
 #include <algorithm>
 
-namespace kraken::node {
+namespace kraken::peers {
 
 Liveness::Contact Liveness::contact_of(const group::PeerStatus& peer) {
   if (!peer.up) return peer.way.empty() ? Contact::kDown : Contact::kWell;
@@ -37,4 +37,4 @@ Duration Liveness::silence(const std::string& label) const {
   return Duration::max();
 }
 
-}  // namespace kraken::node
+}  // namespace kraken::peers

@@ -11,14 +11,14 @@
 #include "src/node/upkeep/pull_record.h"
 #include "src/registry/oci/registry.h"
 
-namespace kraken::node {
+namespace kraken::remotes {
 
 class Pulls final : public registry::PullListener {
  public:
   struct Deps {
     tasks::PullNotes& notes;
     tasks::PullRecord& record;
-    remotes::PullEvents& events;
+    PullEvents& events;
     metadata::Client& metadata;
     access::Gate* gate;                 // null without authentication
     std::vector<std::string> scanners;  // their pulls are events, but no use of the image
@@ -39,4 +39,4 @@ class Pulls final : public registry::PullListener {
   net::WorkerScope scope_;                  // last
 };
 
-}  // namespace kraken::node
+}  // namespace kraken::remotes

@@ -9,7 +9,7 @@
 #include "src/p2p/piece_store.h"
 #include "storage/blob/store.h"
 
-namespace kraken::node {
+namespace kraken::tracker {
 
 class OriginPieces final : public p2p::PieceStore {
  public:
@@ -24,4 +24,4 @@ class OriginPieces final : public p2p::PieceStore {
   net::FilePool& pool_;
 };
 
-}  // namespace kraken::node
+}  // namespace kraken::tracker
