@@ -24,6 +24,12 @@ p2p::Tuning tuning_of(const config::Scheduler& scheduler) {
   return tuning;
 }
 
+p2p::Encryption::Mode encryption_of(const Runtime& runtime) {
+  const std::string& setting = runtime.config.p2p.encryption;
+  const bool is_required = setting == "auto" ? runtime.gate != nullptr : setting == "on";
+  return is_required ? p2p::Encryption::Mode::kRequired : p2p::Encryption::Mode::kOff;
+}
+
 PullTotals own_pull_totals() {
   const auto sum = [](const char* name) { return static_cast<std::uint64_t>(metrics::sum_of(name)); };
   return {.upstream_bytes = sum("kraken_blobs_refreshed_bytes_total") + sum("kraken_blobs_passed_through_bytes_total"),
@@ -32,14 +38,13 @@ PullTotals own_pull_totals() {
 
 }  // namespace
 
-Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Storage& storage)
+Swarm::Swarm(Runtime& runtime, peers::Membership& membership, Metadata& metadata, Storage& storage)
     : inventory({.agents = agents,
                  .nodes = metadata.nodes,
                  .pool = *runtime.pool,
                  .file = std::filesystem::path(runtime.config.metadata.path) / "agents.json",
                  .counters = own_pull_totals}),
-      config_(runtime.config),
-      encrypts_after_rollout_(config_.p2p.encryption == "auto" && runtime.gate != nullptr),
+      encryption_(encryption_of(runtime)),
       membership_(membership),
       metadata_(metadata),
       scope_(runtime.workers, runtime.loops->next().executor()) {
@@ -54,7 +59,7 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
   batcher = std::make_unique<tracker::Batcher>(tracker::BatcherOptions{}, *metadata.peer_index, *metadata.peer_feed,
                                                *metadata.client, runtime.workers, runtime.loops->next().executor());
 
-  pieces = std::make_unique<OriginPieces>(*storage.blobs, *storage.files, *runtime.pool);
+  pieces = std::make_unique<tracker::OriginPieces>(*storage.blobs, *storage.files, *runtime.pool);
   p2p::SchedulerOptions options;
   options.host = membership.own_host();
   options.listen = &runtime.own_address->listen();
@@ -83,7 +88,7 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
       return signer->sign({"", swarm, id, {address, host}, system_clock().wall() + p2p::kCapabilityLasts}).value_or("");
     };
   }
-  copy_peer = std::make_unique<CopyPeer>(*storage.blobs, *storage.content, *holders);
+  copy_peer = std::make_unique<tracker::CopyPeer>(*storage.blobs, *storage.content, *holders);
   scheduler = std::make_unique<p2p::Scheduler>(runtime.loops->next(), *runtime.pool, std::move(options), *pieces,
                                                copy_peer.get());
   storage.blobs->set_swarm(
@@ -93,13 +98,6 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
   scope_.add({.name = "zones",
               .step = [this] { return learn_zones(); },
               .pause = [last = Duration()]() mutable { return jittered(last = kZonePolls.next(last)); }});
-}
-
-p2p::Encryption::Mode Swarm::encryption() const {
-  using enum p2p::Encryption::Mode;
-  if (!encrypts_after_rollout_) return config_.p2p.encryption == "on" ? kRequired : kOff;
-  const bool knows_version = metadata_.groups->ring()->epoch != 0;
-  return knows_version && !metadata_.client->is_upgrade_finished() ? kPreferred : kRequired;
 }
 
 /// A node that does not respond is no failure here, because `status` reports it.
