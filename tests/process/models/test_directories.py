@@ -134,6 +134,7 @@ def test_small_files_come_in_batches(kraken: str, tmp_path: Path) -> None:
     files = {f"{i:03}": random_bytes(20_000 if i < 297 else 100_000, i) for i in range(300)}
     with Site(kraken, nodes=1, agents=1) as site:
         site.eviction = {"idle": "1h"}  # so that the node has every file
+        site.write_config(site.nodes[0])
         site.start().must("push", write_tree(tmp_path / "in", files), "/team-a/small")
         before = site.nodes[0].metric("kr_http_requests_total")
         site.must("pull", f"{site.agents[0].host}/team-a/small", "--to", str(tmp_path / "out"))
