@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <boost/core/demangle.hpp>
 #include <cctype>
+#include <typeinfo>
 
 #include "http/headers.h"
 #include "src/api/messages/common.h"
@@ -20,12 +22,14 @@ namespace {
 using json_fields::Json;
 
 /// Returns "TeamsUsage" for kraken::teams::Usage, and "Tag" for kraken::api::Tag.
-std::string schema_name(std::string_view signature) {
-  signature = signature.substr(signature.rfind("= ") + 2);
+std::string schema_name(const std::type_info& type) {
+  const std::string qualified = boost::core::demangle(type.name());
   std::string name;
-  for (const std::string_view word : split(trim_end(signature, "]"), ':'))
+  for (std::string_view word : split(qualified, ':')) {
+    if (word == "upkeep") word = "tasks";  // generated clients name their classes after the published schemas
     if (!word.empty() && word != "kraken" && word != "api")
       name += upper_case(word.substr(0, 1)).append(word.substr(1));
+  }
   std::erase_if(name, [](unsigned char c) { return std::isalnum(c) == 0; });
   return name;
 }
@@ -59,7 +63,7 @@ Json schema_of(Json& named) {
       schema["properties"][key] = schema_of<Member>(named);
       if (presence == Presence::kRequired) schema["required"].push_back(key);
     });
-    const std::string name = schema_name(__PRETTY_FUNCTION__);
+    const std::string name = schema_name(typeid(T));
     named[name] = std::move(schema);
     return {{"$ref", "#/components/schemas/" + name}};
   }

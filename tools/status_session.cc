@@ -19,18 +19,18 @@ Result<http::Answer> StatusSession::ask_any_node() {
   return answer;
 }
 
-Result<admin::ClusterStatus> StatusSession::status() {
+Result<health::ClusterStatus> StatusSession::status() {
   const Duration usual = std::exchange(timeout, std::chrono::seconds(15));
   auto answer = ask_any_node();
   timeout = usual;
   if (!answer) return std::unexpected(answer.error());
-  auto whole = read<admin::ClusterStatus>(*answer);
+  auto whole = read<health::ClusterStatus>(*answer);
   // Every node has this route.
   if (!whole && whole.error().code == Code::kUnsupported) return std::unexpected(client::not_a_node(Code::kNotFound));
   if (!whole) return whole;
   status_text_ = std::move(answer->body);
   node_hosts_.clear();
-  for (const admin::NodeStatus& one : whole->nodes) node_hosts_.push_back(one.host);
+  for (const health::NodeStatus& one : whole->nodes) node_hosts_.push_back(one.host);
   return whole;
 }
 

@@ -11,7 +11,7 @@ class StatusSession : public AdminSession {
   explicit StatusSession(const AdminSession& session) : AdminSession(session) {}
 
   /// Turns to another node, also for later calls, if the chosen one has not joined yet or has gone down.
-  Result<admin::ClusterStatus> status();
+  Result<health::ClusterStatus> status();
   /// Returns the last status as the node sent it, with any fields that only a newer release knows.
   const std::string& status_text() const { return status_text_; }
 

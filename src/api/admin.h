@@ -27,16 +27,16 @@ inline constexpr struct Status {
     std::string agents{};
     void fields(this auto& s, auto each) { KR_ADDED(agents) }
   };
-  Typed<void, admin::ClusterStatus> cluster{admin(kGet, "/status"), 2}, brief{cluster.with("brief=true")};
-  Typed<void, admin::NodeStatus> node{cluster.with(kThisNode)};
+  Typed<void, health::ClusterStatus> cluster{admin(kGet, "/status"), 2}, brief{cluster.with("brief=true")};
+  Typed<void, health::NodeStatus> node{cluster.with(kThisNode)};
   Typed<void, admin::Checks> check{admin(kPost, "/status/check")}, check_node{check.with(kThisNode)};
   Typed<OfAgents, admin::PeerSummary> peer{admin(kGet, "/status/peer")};
   Typed<Limit, admin::Events> events{admin(kGet, "/events")}, node_events{events.with(kThisNode)};
   Typed<void, admin::SwarmLook> swarm{admin(kGet, "/swarm/look")}, node_swarm{swarm.with(kThisNode)};
   static constexpr Limits kWholeFleet{.body_bytes = 16 << 20, .response_bytes = 128 << 20};
-  Typed<admin::AgentQuery, admin::AgentList> agents{admin(kGet, "/agents"), kWholeFleet};
-  Typed<void, admin::Fleet> node_agents{admin(kGet, "/internal/v1/fleet"), kWholeFleet};
-  Typed<void, admin::Fleet, admin::AgentNames> agents_named{
+  Typed<health::AgentQuery, health::AgentList> agents{admin(kGet, "/agents"), kWholeFleet};
+  Typed<void, health::Fleet> node_agents{admin(kGet, "/internal/v1/fleet"), kWholeFleet};
+  Typed<void, health::Fleet, health::AgentNames> agents_named{
       Route{kPost, "/internal/v1/fleet/named", kAdminPort, kAdmin, kShow, kAdministration}, kWholeFleet};
 } kStatus;
 

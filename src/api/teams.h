@@ -149,7 +149,7 @@ inline constexpr struct Teams {
   Typed<OfRepository, admin::Fetches> node_fetches{admin(kGet, "/internal/v1/fetches")};
   Typed<Quota, teams::UsageReport> usage{admin(kGet, "/usage", kAuthenticated, kClientPorts)};
   Typed<Quota, teams::Applied> set_quota{admin(kPut, "/quotas")}, remove_quota{admin(kDelete, "/quotas")};
-  Typed<void, tasks::StoredRetentions> retention_rules{team(kGet, "/retention/rules")};
+  Typed<void, upkeep::StoredRetentions> retention_rules{team(kGet, "/retention/rules")};
   Typed<Retention, teams::Applied> set_retention{team(kPut, retention_rules.path)},
       remove_retention{team(kDelete, retention_rules.path)};
   Typed<Quota, teams::Applied> open_cached{admin(kPost, "/cache/open")};

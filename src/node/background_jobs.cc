@@ -16,8 +16,8 @@ namespace {
 using namespace std::chrono_literals;
 
 /// Pull times must be finer than the shortest period that depends on them.
-tasks::PullNotes::Options pull_note_options(const config::NodeConfig::Gc& gc) {
-  tasks::PullNotes::Options options;
+upkeep::PullNotes::Options pull_note_options(const config::NodeConfig::Gc& gc) {
+  upkeep::PullNotes::Options options;
   options.day = std::min(options.day, (gc.hold + gc.grace) / 2);
   if (gc.cache_expiry > 0s) options.day = std::clamp<Duration>(gc.cache_expiry / 4, 1s, options.day);
   options.write_interval = std::min(options.write_interval, options.day / 4);
@@ -36,55 +36,55 @@ net::Task<> catch_up(const policy::Live* live) {
 Result<> BackgroundJobs::open() {
   const policy::Live& live = *metadata_.policy;
   const auto rules =
-      live.derive<tasks::RetentionRules, policy::Retention, config::ProtectRule>(tasks::RetentionRules::from);
+      live.derive<upkeep::RetentionRules, policy::Retention, config::ProtectRule>(upkeep::RetentionRules::from);
   auto note_options = pull_note_options(config_.gc);
   note_options.has_backends = [this] { return external_.backends->is_used(); };
   // Scopes stop in the reverse order of their creation, so pulls are noted until the jobs have ended.
-  pull_notes = std::make_unique<tasks::PullNotes>(note_options, *metadata_.client, workers_, *runtime_.jobs_loop);
-  pull_record = std::make_unique<tasks::PullRecord>(tasks::PullRecord::Options(), *metadata_.client, workers_,
+  pull_notes = std::make_unique<upkeep::PullNotes>(note_options, *metadata_.client, workers_, *runtime_.jobs_loop);
+  pull_record = std::make_unique<upkeep::PullRecord>(upkeep::PullRecord::Options(), *metadata_.client, workers_,
                                                     *runtime_.jobs_loop);
   runner = std::make_unique<jobs::Runner>(runtime_.label, *metadata_.client, workers_, runtime_.jobs_loop->executor());
   scheduler = std::make_unique<jobs::Scheduler>(*runner, *metadata_.client, led_shards, workers_);
-  tasks::CacheExpiry::Options expiry{.period = config_.gc.cache_expiry,
+  upkeep::CacheExpiry::Options expiry{.period = config_.gc.cache_expiry,
                                      .is_disabled = config_.gc.cache_expiry_disabled || config_.gc.disabled,
                                      .pulls_lag = note_options.day + 2 * note_options.write_interval};
   expiry.has_retention = [rules](const Repository& repository) { return rules()->looks_at_tags(repository); };
   expiry.can_fetch = std::bind_front(&catalog::BackendImporter::can_fetch, storage_.catalog->importer());
   expiry.has_upstream = [this] { return blobs::has_upstream(*external_.backends); };
-  cache_expiry = std::make_unique<tasks::CacheExpiry>(std::move(expiry), *storage_.catalog);
-  leftovers = std::make_unique<tasks::Leftovers>(*metadata_.client, external_.backends.get(), config_.gc.history);
+  cache_expiry = std::make_unique<upkeep::CacheExpiry>(std::move(expiry), *storage_.catalog);
+  leftovers = std::make_unique<upkeep::Leftovers>(*metadata_.client, external_.backends.get(), config_.gc.history);
   retention =
-      std::make_unique<tasks::Retention>(rules, *storage_.catalog, cache_expiry.get(), std::bind_front(catch_up, &live),
+      std::make_unique<upkeep::Retention>(rules, *storage_.catalog, cache_expiry.get(), std::bind_front(catch_up, &live),
                                          [this] { return storage_.blobs->disk.push_load(); });
-  executor = std::make_unique<tasks::Executor>(
-      tasks::Options{.collects = !config_.gc.disabled,
+  executor = std::make_unique<upkeep::Executor>(
+      upkeep::Options{.collects = !config_.gc.disabled,
                      .on_failure = std::bind_front(&BackgroundJobs::task_failed, this)},
       *metadata_.client, *storage_.blobs, led_shards, workers_, *runtime_.jobs_loop);
   purge =
-      std::make_unique<tasks::Purge>(tasks::WriteBack::Options{}.late_max, *metadata_.client, external_.backends.get());
+      std::make_unique<upkeep::Purge>(upkeep::WriteBack::Options{}.late_max, *metadata_.client, external_.backends.get());
   purge->add_to(*executor);
   const auto write_blob = [this](Digest digest, std::string backend) {
     return write_back_blob(digest, std::move(backend));
   };
   versions = std::make_unique<catalog::BackendVersions>(*external_.backends, *storage_.catalog);
-  write_back = std::make_unique<tasks::WriteBack>(
-      tasks::WriteBack::Options{.read = storage_.manifest_reader(),
+  write_back = std::make_unique<upkeep::WriteBack>(
+      upkeep::WriteBack::Options{.read = storage_.manifest_reader(),
                                 .write_version = std::bind_front(&catalog::BackendVersions::write, versions.get()),
                                 .has_led = std::bind_front(&jobs::Leadership::has_led, &led_shards)},
       *storage_.catalog, write_blob, *external_.backends);
   write_back->add_to(*executor);
-  backend_repair = std::make_unique<tasks::BackendRepair>(*storage_.catalog, *external_.backends);
-  const remotes::Content content(*storage_.catalog, *storage_.content, *runtime_.pool);
+  backend_repair = std::make_unique<upkeep::BackendRepair>(*storage_.catalog, *external_.backends);
+  const replication::Content content(*storage_.catalog, *storage_.content, *runtime_.pool);
   replication_.add_to(*executor);
-  comparison = std::make_unique<remotes::Comparison>(replication_, content, *runtime_.jobs_loop);
+  comparison = std::make_unique<replication::Comparison>(replication_, content, *runtime_.jobs_loop);
   const auto own = [this] { return sender(); };
-  notifier = std::make_unique<remotes::Notifier>(remotes::Notifier::Options{.sender = own}, storage_.endpoints,
+  notifier = std::make_unique<replication::Notifier>(replication::Notifier::Options{.sender = own}, storage_.endpoints,
                                                  *metadata_.client, *external_.client, led_shards, workers_,
                                                  *runtime_.jobs_loop);
-  pull_events = std::make_unique<remotes::PullEvents>(remotes::PullEvents::Options{.sender = own}, storage_.endpoints,
+  pull_events = std::make_unique<replication::PullEvents>(replication::PullEvents::Options{.sender = own}, storage_.endpoints,
                                                       *external_.client, workers_, *runtime_.jobs_loop);
   pulls =
-      std::make_unique<remotes::Pulls>(remotes::Pulls::Deps{*pull_notes, *pull_record, *pull_events, *metadata_.client,
+      std::make_unique<replication::Pulls>(replication::Pulls::Deps{*pull_notes, *pull_record, *pull_events, *metadata_.client,
                                                             runtime_.gate.get(), config_.gc.scanners},
                                        workers_, *runtime_.jobs_loop);
   make_repair();
@@ -106,12 +106,12 @@ void BackgroundJobs::set_registry_names(std::vector<std::string> names) {
   registry_names_ = std::move(names);
 }
 
-remotes::Sender BackgroundJobs::sender() const {
+replication::Sender BackgroundJobs::sender() const {
   std::string host = config_.node.host;
   if (config::is_loopback(host) || config::is_every_address(host))
     if (std::string told = runtime_.own_address->told().text; !told.empty()) host = std::move(told);
   const std::scoped_lock lock(names_mutex_);
-  return remotes::sender_of(registry_names_, host, config_.proxy.port, runtime_.certificates->server() != nullptr);
+  return replication::sender_of(registry_names_, host, config_.proxy.port, runtime_.certificates->server() != nullptr);
 }
 
 void BackgroundJobs::add_schedules() {
@@ -123,7 +123,7 @@ void BackgroundJobs::add_schedules() {
                   .first = policy::kReviewTime,
                   .settings = [this] { return metadata_.policy->snapshot()->file_deletion(); },
                   .why_paused = why_paused,
-                  .job = std::bind_front(&tasks::Retention::run_scheduled, retention.get())});
+                  .job = std::bind_front(&upkeep::Retention::run_scheduled, retention.get())});
   const auto expire = [this](jobs::Run&, kv::ShardId shard) {
     return metadata::expire_tag_history(*metadata_.client, shard, config_.gc.history);
   };
@@ -145,11 +145,11 @@ void BackgroundJobs::add_schedules() {
                   .first = expiry,
                   .interval = expiry,
                   .why_paused = why_no_cleanup,
-                  .job = std::bind_front(&tasks::CacheExpiry::expire, cache_expiry.get())});
+                  .job = std::bind_front(&upkeep::CacheExpiry::expire, cache_expiry.get())});
   scheduler->add_for_cluster(backup->schedule());
   scheduler->add({.kind = "replicate",
                   .subjects = [this] { return replication_.names(); },
-                  .job = std::bind_front(&remotes::Comparison::run_scheduled, comparison.get())});
+                  .job = std::bind_front(&replication::Comparison::run_scheduled, comparison.get())});
 }
 
 net::Task<void> BackgroundJobs::set_new_cluster_defaults() {
@@ -160,7 +160,7 @@ net::Task<void> BackgroundJobs::set_new_cluster_defaults() {
 
 net::Task<void> BackgroundJobs::clean_up(jobs::Run& run, kv::ShardId shard) const {
   if (shard == metadata_.shards.at(0)) KR_CO_CHECK(co_await scheduler->forget_unused());
-  KR_CO_CHECK(co_await tasks::expire_pulls(*metadata_.client, shard));
+  KR_CO_CHECK(co_await upkeep::expire_pulls(*metadata_.client, shard));
   co_return co_await leftovers->remove(run, shard);
 }
 
@@ -176,17 +176,17 @@ bool BackgroundJobs::task_failed(kv::ShardId shard, const metadata::state::TaskR
 }
 
 void BackgroundJobs::make_repair() {
-  pins = std::make_unique<tasks::PinKeeper>(
+  pins = std::make_unique<upkeep::PinKeeper>(
       *storage_.catalog, *storage_.blobs, metadata_.settings, [this] { repair->request(); }, led_shards, workers_,
       *runtime_.jobs_loop);
-  tasks::RepairOptions options;
-  options.is_pinned = std::bind_front(&tasks::PinKeeper::is_pinned, pins.get());
+  upkeep::RepairOptions options;
+  options.is_pinned = std::bind_front(&upkeep::PinKeeper::is_pinned, pins.get());
   options.copies_max = config_.repair.copies_max;
   options.bytes_per_second = config_.repair.bytes_per_second;
   options.records_per_second = config_.repair.records_per_second;
   options.interval = config_.repair.interval;
   options.evicts_idle_blobs = !config_.blobs.eviction.disabled && config_.blobs.eviction.idle > Duration::zero();
-  repair = std::make_unique<tasks::Repair>(
+  repair = std::make_unique<upkeep::Repair>(
       options, *metadata_.client, *storage_.blobs, led_shards, workers_, runtime_.loops->next(),
       [this](kv::ShardId shard, std::uint64_t epoch) { return report_satisfied(shard, epoch); });
   blobs::ScrubberOptions scrub;
@@ -209,7 +209,7 @@ void BackgroundJobs::make_repair() {
                             .idle = eviction.idle,
                             .interval = eviction.interval,
                             .backends = external_.backends.get(),
-                            .pinned = [this] { return tasks::pinned_blobs(*metadata_.client); },
+                            .pinned = [this] { return upkeep::pinned_blobs(*metadata_.client); },
                             .orphans = [this] { return storage_.orphans(); }},
       *metadata_.client, *storage_.blobs, *storage_.files, *runtime_.pool, workers_, runtime_.loops->next());
 }

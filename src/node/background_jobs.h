@@ -20,7 +20,7 @@
 #include "src/node/upkeep/repair.h"
 #include "src/node/upkeep/retention.h"
 #include "src/node/upkeep/write_back.h"
-#include "src/node/work/scheduler.h"
+#include "src/node/jobs/scheduler.h"
 
 namespace kraken::node {
 
@@ -32,24 +32,24 @@ class BackgroundJobs final : private ShardListener {
   void set_registry_names(std::vector<std::string> names);
 
   jobs::Leadership led_shards;
-  std::unique_ptr<tasks::PullNotes> pull_notes;
-  std::unique_ptr<tasks::PullRecord> pull_record;
+  std::unique_ptr<upkeep::PullNotes> pull_notes;
+  std::unique_ptr<upkeep::PullRecord> pull_record;
   std::unique_ptr<jobs::Runner> runner;
   std::unique_ptr<jobs::Scheduler> scheduler;
-  std::unique_ptr<tasks::BackendRepair> backend_repair;
+  std::unique_ptr<upkeep::BackendRepair> backend_repair;
   std::unique_ptr<catalog::BackendVersions> versions;
-  std::unique_ptr<tasks::Purge> purge;
-  std::unique_ptr<tasks::WriteBack> write_back;
-  std::unique_ptr<tasks::Executor> executor;
-  std::unique_ptr<remotes::Comparison> comparison;
-  std::unique_ptr<remotes::Notifier> notifier;
-  std::unique_ptr<remotes::PullEvents> pull_events;
-  std::unique_ptr<remotes::Pulls> pulls;
-  std::unique_ptr<tasks::Repair> repair;
-  std::unique_ptr<tasks::PinKeeper> pins;
-  std::unique_ptr<tasks::CacheExpiry> cache_expiry;
-  std::unique_ptr<tasks::Leftovers> leftovers;
-  std::unique_ptr<tasks::Retention> retention;
+  std::unique_ptr<upkeep::Purge> purge;
+  std::unique_ptr<upkeep::WriteBack> write_back;
+  std::unique_ptr<upkeep::Executor> executor;
+  std::unique_ptr<replication::Comparison> comparison;
+  std::unique_ptr<replication::Notifier> notifier;
+  std::unique_ptr<replication::PullEvents> pull_events;
+  std::unique_ptr<replication::Pulls> pulls;
+  std::unique_ptr<upkeep::Repair> repair;
+  std::unique_ptr<upkeep::PinKeeper> pins;
+  std::unique_ptr<upkeep::CacheExpiry> cache_expiry;
+  std::unique_ptr<upkeep::Leftovers> leftovers;
+  std::unique_ptr<upkeep::Retention> retention;
   std::unique_ptr<blobs::Scrubber> scrubber;
   std::unique_ptr<blobs::HashScrubber> hash_scrubber;
   std::unique_ptr<blobs::Evictor> evictor;  // null without eviction
@@ -57,8 +57,8 @@ class BackgroundJobs final : private ShardListener {
 
  private:
   void make_repair();
-  remotes::Sender sender() const;
-  /// See tasks::Options::on_failure.
+  replication::Sender sender() const;
+  /// See upkeep::Options::on_failure.
   bool task_failed(kv::ShardId shard, const metadata::state::TaskRow& task);
   void make_backup();
   void add_schedules();
@@ -78,7 +78,7 @@ class BackgroundJobs final : private ShardListener {
   Metadata& metadata_;
   Storage& storage_;
   const config::NodeConfig& config_ = runtime_.config;
-  remotes::Replication& replication_ = *storage_.replication;
+  replication::Replication& replication_ = *storage_.replication;
   net::Workers& workers_ = runtime_.workers;
   mutable std::mutex names_mutex_;
   std::vector<std::string> registry_names_ = config_.registry.names;  // guarded by names_mutex_

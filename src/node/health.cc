@@ -12,11 +12,11 @@
 
 namespace kraken::node {
 
-admin::Reason Health::FullDisk::reason(std::string_view before, std::string_view after) const {
+health::Reason Health::FullDisk::reason(std::string_view before, std::string_view after) const {
   if (!failure.empty())
     return {"disk_failed",
             fmt::format("{}the disk of {} has failed ({}){}. Repair or replace it", before, path, failure, after)};
-  return {admin::disk_full_code(store),
+  return {health::disk_full_code(store),
           fmt::format("{}the disk of {} is full, below {}.reserve{}. Free some space", before, path, store, after)};
 }
 
@@ -46,7 +46,7 @@ std::vector<Health::FullDisk> Health::full_disks() const {
 
 /// A node whose disk is full is one that a balancer had better pass over while another has room. Where none has, pulls
 /// are better than nothing: then it is ready, and takes no pushes.
-admin::Reason Health::why_not_ready() const {
+health::Reason Health::why_not_ready() const {
   if (stopping_) return {"stopping", "the node is stopping"};
   if (!listening_) return {"starting", "the node is starting"};
   if (!has_metadata_)
@@ -96,7 +96,7 @@ std::string Health::not_serving() {
   return 2 * static_cast<std::size_t>(reached) >= ring->size() ? "" : why;
 }
 
-admin::Reason Health::why_no_pushes() const {
+health::Reason Health::why_no_pushes() const {
   if (!metadata_.why_not_upgraded().empty())
     return {"upgrade", "pushes are refused until every node runs this release and the stored data is upgraded"};
   for (const FullDisk& disk : full_disks())
@@ -173,7 +173,7 @@ std::map<std::string, std::string> Health::settings() const {
   all["access"] = access::access_mode(config_.access);  // changes only with a restart
   if (!token_checksum_.empty()) all["cluster.token"] = token_checksum_;
   for (const config::Member& member : membership_.hashstate())
-    all[std::string(admin::kHashstatePrefix) + member.label] =
+    all[std::string(health::kHashstatePrefix) + member.label] =
         fmt::format("{} with weight {}", member.host, member.weight);
   return all;
 }
@@ -189,16 +189,16 @@ void Health::reload(const config::NodeConfig& running) {
   settings_ = config::shared_values(running);
 }
 
-admin::Condition Health::condition() const {
-  admin::Condition out{
+health::Condition Health::condition() const {
+  health::Condition out{
       .not_ready = why_not_ready(),
       .takes_no_pushes = why_no_pushes(),
       .disks = {
           {"metadata", config_.metadata.path, config_.metadata.reserve, metadata_.groups->disk().full},
           {"blobs", config_.blobs.path, config_.blobs.reserve, storage_.blobs->disk.room() != blobs::Room::kHere}}};
-  for (admin::Reason* reason : {&out.not_ready, &out.takes_no_pushes})
+  for (health::Reason* reason : {&out.not_ready, &out.takes_no_pushes})
     if (const std::string team = metadata_.teams->largest_team();
-        !team.empty() && reason->code == admin::disk_full_code("blobs"))
+        !team.empty() && reason->code == health::disk_full_code("blobs"))
       reason->text += ". " + team;
   out.notes = metadata_.teams->notes();
   if (const std::string_view paused = metadata_.why_deletion_waits(); !paused.empty()) out.notes.emplace_back(paused);
@@ -207,7 +207,7 @@ admin::Condition Health::condition() const {
   return out;
 }
 
-admin::StatusDeps Health::status_deps(const Swarm& swarm, const peers::Agents& fleet,
+health::StatusDeps Health::status_deps(const Swarm& swarm, const peers::Agents& fleet,
                                       const http::ClientOutcomes& clients) {
   return {.self = runtime_.label,
           .zone = config_.node.zone,
@@ -224,7 +224,7 @@ admin::StatusDeps Health::status_deps(const Swarm& swarm, const peers::Agents& f
           .hashstate_grace = config_.raft.adopt_after,
           .metadata_path = config_.metadata.path,
           .started = runtime_.started,
-          .monitor = std::make_shared<admin::Monitor>(),
+          .monitor = std::make_shared<health::Monitor>(),
           .pool = runtime_.pool.get(),
           .workers = &runtime_.workers,
           .certificates = runtime_.certificates.get(),

@@ -38,7 +38,7 @@ class Health {
   /// The reason, or empty if the node accepts pushes.
   std::string takes_no_pushes() const { return why_no_pushes().text; }
   /// What /status is read from. The arguments outlive the result.
-  admin::StatusDeps status_deps(const Swarm& swarm, const peers::Agents& fleet, const http::ClientOutcomes& clients);
+  health::StatusDeps status_deps(const Swarm& swarm, const peers::Agents& fleet, const http::ClientOutcomes& clients);
   /// Open files hide that the metadata directory is gone, until the next restart.
   net::Worker watch_metadata();
   /// An agent whose certificate fails cannot report that itself.
@@ -54,14 +54,14 @@ class Health {
     bool others_have_room;
     std::string failure = {};
 
-    admin::Reason reason(std::string_view before, std::string_view after) const;
+    health::Reason reason(std::string_view before, std::string_view after) const;
   };
   static std::string token_checksum(const config::NodeConfig& config);
-  admin::Reason why_not_ready() const;
-  admin::Reason why_no_pushes() const;
+  health::Reason why_not_ready() const;
+  health::Reason why_no_pushes() const;
   bool lacks_leader() const;
   std::vector<FullDisk> full_disks() const;
-  admin::Condition condition() const;
+  health::Condition condition() const;
   /// The problems of the host, and of the libraries below the node.
   RaisedProblems find_problems() const;
   void add_unusable_backends(RaisedProblems& found) const;

@@ -31,7 +31,7 @@ Result<> Metadata::open() {
   KR_CHECK(open_store());
   // If the store cannot tell yet, `admit` decides.
   for (const Result<>& checked :
-       {admin::check_owner(config_, runtime_.label, *store), access::check_closed(config_, *store),
+       {offline::check_owner(config_, runtime_.label, *store), access::check_closed(config_, *store),
         migrations::check_logins_kept(config_, *store), migrations::check_rules(config_.access, *store)}) {
     if (checked || checked.error().code != Code::kDenied) continue;
     refuse_(checked.error());
@@ -42,7 +42,7 @@ Result<> Metadata::open() {
       settings.load(*store, metadata::kBackupState.prefix, std::bind_front(&backup::LocalState::apply, &backup_state));
   std::ignore = settings.load(*store, metadata::kDeletionPaused.prefix, std::bind_front(&Metadata::note_pause, this));
   KR_CHECK(open_groups());
-  KR_TRY(incarnation, admin::node_incarnation(*store));
+  KR_TRY(incarnation, offline::node_incarnation(*store));
   liveness = std::make_unique<peers::Liveness>(*groups, runtime_.label);
   port = std::make_unique<metadata::GroupPort>(*groups);
   client = std::make_unique<metadata::Client>(*port, shards, blocks, client_options());

@@ -76,7 +76,7 @@ class Node::Impl {
     events::record("started", runtime->label, fmt::format("version {} ({})", build_version(), build_commit()));
     log::info("node.listening", "label={} host={} words=\"Once all are ready: {}\"", runtime->label,
               runtime->config.node.host,
-              admin::promise(membership->ring().get()->size(), runtime->config.hashring.max_replica));
+              health::promise(membership->ring().get()->size(), runtime->config.hashring.max_replica));
     return {};
   }
 

@@ -28,7 +28,7 @@ Result<> Runtime::open() {
   http::ClientLimits within;
   within.certificates = certificates;
   client = std::make_unique<http::Client>(*pool, std::move(within));
-  own_address = std::make_unique<net::OwnAddress>(admin::address_options(config, members));
+  own_address = std::make_unique<net::OwnAddress>(offline::address_options(config, members));
   KR_CHECK(net::block_on(loops->at(0).executor(), own_address->look()));
   watching = std::make_unique<net::WorkerScope>(workers, loops->at(0).executor());
   watching->add(own_address->watch());

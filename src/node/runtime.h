@@ -61,7 +61,7 @@ struct ExternalServices {
   std::unique_ptr<backend::Backends> backends;  // Even an empty one can get a mirror by a reload.
   std::unique_ptr<backend::HealthProbe> backend_health;
   std::unique_ptr<backend::UpstreamWatch> upstreams;
-  remotes::Conflicts conflicts;
+  replication::Conflicts conflicts;
 };
 
 }  // namespace kraken::node

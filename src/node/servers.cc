@@ -77,7 +77,7 @@ bool is_console_page(const http::Route& route) {
 bool is_from_agent(const http::Headers& headers) { return headers.has(http::kTimeoutHeader) && !headers.has("Accept-Encoding"); }
 
 /// A pushed image under an upstream's name may be private.
-net::Task<bool> is_public_upstream(const backend::Backends* backends, const tasks::MisplacedTags* misplaced, Repository repository) {
+net::Task<bool> is_public_upstream(const backend::Backends* backends, const upkeep::MisplacedTags* misplaced, Repository repository) {
   if (!backends->is_public(repository)) co_return false;
   KR_CO_TRY(const bool has_pushed, co_await misplaced->are_in(std::move(repository)));
   co_return !has_pushed;
@@ -165,7 +165,7 @@ Result<> Servers::start() {
   KR_CHECK(build_index_server_->listen(host, config_.build_index.port));
   KR_CHECK(proxy_server_->listen(host, config_.proxy.port));
   if (config_.proxy.balanced_port != 0) KR_CHECK(proxy_server_->listen(host, config_.proxy.balanced_port));
-  admin::add_monitor(*runtime_.watching, status_);
+  health::add_monitor(*runtime_.watching, status_);
   joining_->add_workers(*runtime_.watching);
   runtime_.watching->add(health_.watch_metadata());
   runtime_.watching->add(rates_.watch());
@@ -252,12 +252,12 @@ http::Rules Servers::rules(http::Ports ports) {
 }
 
 void Servers::add_admin_routes(http::Router& router) {
-  admin::Health health;
+  health::Health health;
   health.ready = std::bind_front(readiness, std::cref(health_));
   health.note = [this] { return health_.takes_no_pushes(); };
-  health.measure = [this] { admin::measure(status_); };
-  admin::add_diagnosis_routes(router, status_);
-  admin::add_process_routes(router, std::move(health));
+  health.measure = [this] { health::measure(status_); };
+  health::add_diagnosis_routes(router, status_);
+  health::add_process_routes(router, std::move(health));
   router.add(api::kProbes.servingz, [this](http::Exchange& exchange) {
     const std::string why = health_.not_serving();
     return exchange.reply(why.empty() ? 200 : 503, {{"Content-Type", "text/plain; charset=utf-8"}}, (why.empty() ? "OK" : why) + "\n");
@@ -269,7 +269,7 @@ void Servers::add_admin_routes(http::Router& router) {
                                .rates = &rates_,
                                .registry_port = config_.proxy.port,
                                .administers_any = [this](const http::RequestHead& head) { return runtime_.gate && runtime_.gate->administers_any(head); }});
-  admin::add_status_routes(router, status_);
+  health::add_status_routes(router, status_);
   admin::TaskDeps tasks{.metadata = metadata_.client.get(), .repair = jobs_.backend_repair.get(), .runner = jobs_.runner.get()};
   tasks.backend_of = [this](const metadata::state::TaskRow& row) { return jobs_.write_back->backend_of(row); };
   admin::add_task_routes(router, std::move(tasks));
@@ -280,7 +280,7 @@ void Servers::add_admin_routes(http::Router& router) {
   admin::add_retention_routes(router, *jobs_.runner, *jobs_.retention);
   admin::add_rights_routes(router, {.metadata = metadata_.client.get(), .policy = metadata_.policy.get(), .gate = runtime_.gate.get(), .cluster = &status_});
   admin::add_policy_routes(router, {*metadata_.client, *metadata_.policy, runtime_.gate.get(), status_, config_, *runtime_.pool});
-  admin::add_inspect_routes(router, {*metadata_.store, config_.metadata.path, config_.blobs.path}, *runtime_.pool);
+  offline::add_inspect_routes(router, {*metadata_.store, config_.metadata.path, config_.blobs.path}, *runtime_.pool);
   admin::add_repository_routes(router, *jobs_.runner, *storage_.catalog, [this] { return storage_.blobs->disk.push_load(); });
   teams::add_routes(router, *teams_);
   agents_.add_route(router);
@@ -291,7 +291,7 @@ void Servers::add_admin_routes(http::Router& router) {
     for (const auto& [agent, report] : swarm_.agents.list()) agents.push_back({agent.address, agent.port});
     return agents;
   });
-  remotes::add_routes(router, *jobs_.runner, *jobs_.comparison);
+  replication::add_routes(router, *jobs_.runner, *jobs_.comparison);
   jobs::add_routes(router, {*jobs_.runner, *jobs_.scheduler, *preheat_});
   peers::add_passing_on(router, api::kBetweenNodes.relay_admin, *runtime_.client, membership_.ring().addresses(config_.admin.port));
 }

@@ -44,7 +44,7 @@ class Servers {
   void stop();
   void stop_admin();
   void reload(const config::NodeConfig& config);
-  const admin::StatusDeps& status() const { return status_; }
+  const health::StatusDeps& status() const { return status_; }
 
  private:
   http::Seats::Deps seat_deps();
@@ -79,7 +79,7 @@ class Servers {
   std::unique_ptr<peers::PauseRelay> pause_relay_;
   const peers::Agents agents_{
       {.nodes = metadata_.nodes, .client = *runtime_.client, .own = [this] { return swarm_.inventory.own(); }}};
-  admin::StatusDeps status_;
+  health::StatusDeps status_;
   std::unique_ptr<teams::Context> teams_;
   std::unique_ptr<http::Server> admin_server_;
   std::unique_ptr<http::Server> proxy_server_;

@@ -65,17 +65,17 @@ Result<void> Storage::open() {
   blobs = std::make_unique<blobs::Service>(std::move(options), membership_.ring(), *files, *metadata_.client, *peers,
                                            *runtime_.loops);
   blobs->add_workers(*runtime_.watching);
-  runtime_.watching->add(admin::watch_blob_disk(*files, *runtime_.pool, *metadata_.groups));
+  runtime_.watching->add(health::watch_blob_disk(*files, *runtime_.pool, *metadata_.groups));
   registry_blobs = std::make_unique<proxy::ClusterBlobs>(*blobs, *metadata_.client, *runtime_.client, runtime_.label,
                                                          metadata_.ways(config_.proxy.port));
   return open_catalog();
 }
 
 Result<> Storage::open_catalog() {
-  endpoints = metadata_.policy->derive<remotes::Endpoints, config::NotifiedEndpoint, config::WebhookHost>(
-      remotes::Endpoints::from);
-  remotes_ = metadata_.policy->derive<remotes::Remotes, config::Remote>(
-      [last = remotes::Remotes()](const policy::Snapshot& now) mutable { return last = last.changed_to(now); });
+  endpoints = metadata_.policy->derive<replication::Endpoints, config::NotifiedEndpoint, config::WebhookHost>(
+      replication::Endpoints::from);
+  remotes_ = metadata_.policy->derive<replication::Remotes, config::Remote>(
+      [last = replication::Remotes()](const policy::Snapshot& now) mutable { return last = last.changed_to(now); });
   backend::Backends& backends = *external_.backends;
   const auto fetch_blob = [this](const Repository& repository, Digest digest) {
     return blobs->cache.restore(repository.str(), digest);
@@ -92,16 +92,16 @@ Result<> Storage::open_catalog() {
                                          std::move(rules), std::move(backend_access));
   registry_catalog = std::make_unique<proxy::RegistryCatalog>(*catalog);
   content = std::make_unique<content::Store>(metadata_.blocks, blobs->reader, *registry_catalog);
-  replication = std::make_unique<remotes::Replication>(
-      remotes::Lane::Options{}, remotes_, remotes::Content(*catalog, *content, *runtime_.pool), *external_.client);
-  missing_images_ = std::make_unique<remotes::MissingImages>(remotes::MissingImages::Options{}, *replication, *blobs,
+  replication = std::make_unique<replication::Replication>(
+      replication::Lane::Options{}, remotes_, replication::Content(*catalog, *content, *runtime_.pool), *external_.client);
+  missing_images_ = std::make_unique<replication::MissingImages>(replication::MissingImages::Options{}, *replication, *blobs,
                                                              runtime_.workers, *runtime_.jobs_loop);
   hub_importer = std::make_unique<hub::Importer>(
       hub::Importer::Deps{external_.backends.get(), *metadata_.client, *blobs, *content, *catalog, *runtime_.pool,
                           metadata_.nodes, std::bind_front(&Storage::nodes_before, this)},
       runtime_.workers, runtime_.jobs_loop->executor());
   backends.set_hub_catalog(*hub_importer);
-  misplaced_tags = std::make_unique<tasks::MisplacedTags>(*metadata_.client, backends);
+  misplaced_tags = std::make_unique<upkeep::MisplacedTags>(*metadata_.client, backends);
   runtime_.watching->add(misplaced_tags->watch());
   return {};
 }
@@ -110,8 +110,8 @@ Result<catalog::Policy> Storage::catalog_policy() {
   catalog::Policy rules{.write_through = config_.build_index.write_through, .quotas = &metadata_.teams->quotas};
   if (config_.node.tags == registry::kTagsWithoutQuorum) rules.consistency = content::Consistency::kWithoutQuorum;
   KR_TRY(rules.sparse_indexes, matcher_of(config_.registry.sparse_indexes));
-  rules.protects = [protection = metadata_.policy->derive<tasks::Protection, config::ProtectRule>(
-                        tasks::Protection::from)](const Repository& repository, const std::optional<TagName>& tag) {
+  rules.protects = [protection = metadata_.policy->derive<upkeep::Protection, config::ProtectRule>(
+                        upkeep::Protection::from)](const Repository& repository, const std::optional<TagName>& tag) {
     return protection()->of(repository, tag);
   };
   rules.backing = std::bind_front(backing_of, std::cref(*external_.backends));

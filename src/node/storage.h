@@ -9,7 +9,7 @@
 #include "src/node/blobs/service.h"
 #include "src/node/blobs/upkeep/scrubber.h"
 #include "src/node/catalog/catalog.h"
-#include "src/node/catalog/import/importer.h"
+#include "src/node/catalog/hub/importer.h"
 #include "src/node/metadata.h"
 #include "src/node/replication/endpoints.h"
 #include "src/node/replication/missing_images.h"
@@ -41,9 +41,9 @@ class Storage {
   std::unique_ptr<proxy::RegistryCatalog> registry_catalog;
   std::unique_ptr<content::Store> content;
   std::unique_ptr<hub::Importer> hub_importer;
-  std::unique_ptr<tasks::MisplacedTags> misplaced_tags;
-  std::unique_ptr<remotes::Replication> replication;
-  policy::Latest<remotes::Endpoints> endpoints;
+  std::unique_ptr<upkeep::MisplacedTags> misplaced_tags;
+  std::unique_ptr<replication::Replication> replication;
+  policy::Latest<replication::Endpoints> endpoints;
 
  private:
   net::Task<std::string> read_manifest(Repository repository, Digest digest);
@@ -58,8 +58,8 @@ class Storage {
   ExternalServices& external_;
   Metadata& metadata_;
   const config::NodeConfig& config_ = runtime_.config;
-  policy::Latest<remotes::Remotes> remotes_;
-  std::unique_ptr<remotes::MissingImages> missing_images_;
+  policy::Latest<replication::Remotes> remotes_;
+  std::unique_ptr<replication::MissingImages> missing_images_;
 };
 
 }  // namespace kraken::node

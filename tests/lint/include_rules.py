@@ -11,7 +11,7 @@ import tempfile
 
 # A directory includes only itself and what is on a lower level. The directories of src/node have levels among themselves.
 LEVELS = ["src/base", "src/core", "config", "src/net", "http", "storage src/api", "consensus src/p2p src/registry", "src/node src/agent", "tools", "bench", "tests"]
-NODE_LEVELS = ["metadata", "work peers policy", "blobs access", "catalog tracker", "upkeep", "replication migrations", "backup preheat teams", "health offline", "servers"]
+NODE_LEVELS = ["metadata", "jobs peers policy", "blobs access", "catalog tracker", "upkeep", "replication migrations", "backup preheat teams", "health offline", "servers"]
 # The CLI reaches a node and an agent only through these.
 ENTRY_POINTS = ("src/node/node.h", "src/node/offline/", "src/agent/agent.h", "src/agent/unpack/")
 
@@ -39,6 +39,7 @@ IMPURE = re.compile(r"clock::now|steady_now|monotonic_now|\b(?:system|steady|hig
 JSON_READER = "src/base/json.cc"
 UNBOUNDED_JSON = re.compile(r"\b\w*[jJ]son::(?:parse|accept|from_(?:cbor|msgpack|bson|ubjson|bjdata))\b|\bsax_parse\b|\"_json\b|>> *\w*[jJ]son\b *[;)]")
 
+NAMESPACE_END = re.compile(r"^}  // namespace kraken::(\w+)", re.MULTILINE)
 INCLUDE = re.compile(r'^\s*#\s*include\s+(["<][^">]+[">])')
 
 
@@ -85,6 +86,9 @@ def check(root):
             lines = file.readlines()
         if path.endswith(".h") and "#pragma once\n" not in lines:
             offences.append(f"{path}: a header needs #pragma once")
+        namespaces = NAMESPACE_END.findall("".join(lines))
+        if folder.startswith("src/node/") and namespaces and namespaces[-1] not in path.split("/")[2:-1]:
+            offences.append(f"{path}: its namespace, {namespaces[-1]}, must have the name of its directory")
         for number, line in enumerate(lines, 1):
             code = line.split("//")[0]
             found = INCLUDE.match(line)
@@ -153,6 +157,7 @@ def self_test():
         "src/agent/b.cc": ('#include "src/node/node.h"\n', "may not include"),
         "src/node/blobs/b.cc": ('#include "src/node/access/gate.h"\n', "may not include"),
         "src/node/blobs/c.cc": ('#include "src/node/runtime.h"\n', "may not include"),
+        "src/node/health/a.cc": ("namespace kraken::admin {\n}  // namespace kraken::admin\n", "name of its directory"),
         "src/node/new/a.cc": ("", "on no level"),
         "src/agent/c.cc": ("#include <CLI/CLI.hpp>\n", "belongs in"),
         "tools/a.cc": ("#include <rocksdb/db.h>\n", "belongs in"),

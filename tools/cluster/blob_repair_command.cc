@@ -26,7 +26,7 @@ Result<> check_origin(StatusSession& cluster, const BlobRepairArguments& argumen
     return std::unexpected(
         status.error().within(fmt::format("request to {}:{} (--host)", cluster.node.host, cluster.node.port)));
   std::string labels;
-  for (const admin::NodeStatus& node : status->nodes) {
+  for (const health::NodeStatus& node : status->nodes) {
     const std::string label = node.label;
     if (label == arguments.origin || node.ring.changes.contains(arguments.origin)) return {};
     labels += (labels.empty() ? "" : ", ") + label;
@@ -52,7 +52,7 @@ std::string progress_text(const admin::RepairProgress& at) {
 /// nobody waits, or the old one is heard, there is nothing to replace.
 void replace_if_waiting(StatusSession& cluster, const BlobRepairArguments& arguments) {
   const auto status = cluster.status();
-  const auto is_member = [&](const admin::NodeStatus& node) {
+  const auto is_member = [&](const health::NodeStatus& node) {
     return node.label == arguments.origin && node.ring.epoch > 0;
   };
   if (status && std::ranges::any_of(status->nodes, is_member)) return;

@@ -12,7 +12,7 @@
 namespace kraken::tools {
 namespace {
 
-using offline_repair::Finding;
+using offline::Finding;
 
 struct FindingRow {
   std::string content{}, origin{}, what{};
@@ -32,7 +32,7 @@ struct OfflineResult {
 };
 
 /// The text has a line for each finding as it comes, and the JSON has them all at the end.
-class OfflineOutput final : public offline_repair::Listener {
+class OfflineOutput final : public offline::Listener {
  public:
   explicit OfflineOutput(Printer& out) : out_(out) {}
 
@@ -55,7 +55,7 @@ class OfflineOutput final : public offline_repair::Listener {
 
   void warn(const std::string& text) override { fmt::print(stderr, "kraken: warning: {}\n", text); }
 
-  void summarize(const offline_repair::Report& all, bool was_applied) {
+  void summarize(const offline::Report& all, bool was_applied) {
     out_.emit(
         value_of(OfflineResult{all.records, all.files, all.shards, all.shards_read, all.lost, lost_, findings_}, ""));
     flush_output();
@@ -83,7 +83,7 @@ class OfflineOutput final : public offline_repair::Listener {
   std::vector<std::string> lost_;
 };
 
-Result<std::vector<offline_repair::StoppedNode>> stopped_nodes(std::vector<std::string> data,
+Result<std::vector<offline::StoppedNode>> stopped_nodes(std::vector<std::string> data,
                                                                const config::NodeConfig& config) {
   if (data.empty()) {
     const auto label = config::own_label(config, config::host_identity());
@@ -91,9 +91,9 @@ Result<std::vector<offline_repair::StoppedNode>> stopped_nodes(std::vector<std::
       return std::unexpected(label.error().within("specify the directories with --data LABEL=METADATA,BLOBS"));
     data.push_back(fmt::format("{}={},{}", *label, config.metadata.path, config.blobs.path));
   }
-  std::vector<offline_repair::StoppedNode> nodes;
+  std::vector<offline::StoppedNode> nodes;
   for (const std::string& text : data) {
-    KR_TRY(nodes.emplace_back(), offline_repair::parse_stopped_node(text));
+    KR_TRY(nodes.emplace_back(), offline::parse_stopped_node(text));
   }
   return nodes;
 }
@@ -110,10 +110,10 @@ Outcome repair_offline(const BlobRepairArguments& arguments, Printer& out) {
   if (!ring) return bad_configuration(ring.error());
   const auto nodes = stopped_nodes(arguments.data, loaded->config);
   if (!nodes) return failure(nodes.error()).exits_with(kExitUsage);
-  const offline_repair::Options options{loaded->config.hashring.max_replica, arguments.apply && !arguments.dry_run,
+  const offline::Options options{loaded->config.hashring.max_replica, arguments.apply && !arguments.dry_run,
                                         !arguments.no_hash};
   OfflineOutput printer(out);
-  const auto result = offline_repair::run(*nodes, *ring, options, printer);
+  const auto result = offline::run(*nodes, *ring, options, printer);
   if (!result) return failure(result.error());
   printer.summarize(*result, options.apply);
   return result->is_whole() ? kExitOk : kExitDamaged;

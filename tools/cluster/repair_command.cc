@@ -144,7 +144,7 @@ bool accepts(const std::string& host, std::uint16_t port) {
 Outcome restore_owners(const RepairArguments& arguments, ExitCode code, Printer& out) {
   for (const std::string& name : arguments.data) {
     const auto folder = kv::find_store(name);
-    const auto restored = folder && arguments.yes_lose_data ? offline_repair::restore_owner(*folder) : Result<>();
+    const auto restored = folder && arguments.yes_lose_data ? offline::restore_owner(*folder) : Result<>();
     if (!restored) code = out.conclude(failure(restored.error(), "repair"));
   }
   return code;
@@ -246,7 +246,7 @@ Outcome adopt(const RepairArguments& arguments, Printer& out) {
     }
     if (system_clock().monotonic() > deadline)
       return failure(Error{Code::kUnavailable, "the ring is unchanged: " + pending}, "repair");
-    for (const admin::NodeStatus& node : now->nodes) {
+    for (const health::NodeStatus& node : now->nodes) {
       if (node.ring.waits_for.empty()) continue;  // only the leader of the system shard has a reason to wait
       AdminSession leader = cluster;
       leader.node.host = node.host;

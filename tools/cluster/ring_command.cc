@@ -61,7 +61,7 @@ Result<DescribedRing> from_node(const std::string& host) {
   KR_TRY(const auto status, cluster.call(api::kStatus.node()));
   const Target& node = cluster.node;
   std::vector<ring::Member> nodes;
-  for (const admin::RingMember& one : status.ring.nodes) {
+  for (const health::RingMember& one : status.ring.nodes) {
     if (one.is_active()) nodes.push_back({one.host, one.label, one.weight});
   }
   if (nodes.empty())

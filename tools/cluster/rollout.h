@@ -8,6 +8,6 @@
 namespace kraken::tools {
 
 /// Lines, from a node's /status: the version in force, and what the next one waits for.
-std::string rollout_text(const std::optional<admin::RolloutStatus>& rollout);
+std::string rollout_text(const std::optional<health::RolloutStatus>& rollout);
 
 }  // namespace kraken::tools

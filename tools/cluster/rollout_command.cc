@@ -42,7 +42,7 @@ Outcome run_rollout(const RolloutArguments& arguments) {
 
 }  // namespace
 
-std::string rollout_text(const std::optional<admin::RolloutStatus>& rollout) {
+std::string rollout_text(const std::optional<health::RolloutStatus>& rollout) {
   if (!rollout) return "Cluster version: unknown\n";
   const auto& [version, next, waits_for] = *rollout;
   if (version >= next) return fmt::format("Cluster version: {}\n", version);

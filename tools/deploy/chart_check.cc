@@ -35,8 +35,8 @@ std::string text_at(const nlohmann::json& object, const char* pointer) {
 }
 
 /// What the node says or, if it does not respond, the release in the name of its pod's ConfigMap, which may be none.
-std::string release_of(const nlohmann::json& pod, const admin::ClusterStatus& status, const std::string& stateful_set) {
-  for (const admin::NodeStatus& node : status.nodes)
+std::string release_of(const nlohmann::json& pod, const health::ClusterStatus& status, const std::string& stateful_set) {
+  for (const health::NodeStatus& node : status.nodes)
     if (node.up && node.label == text_at(pod, "/metadata/name")) return node.version;
   const std::string prefix = stateful_set + "-node-";
   for (const auto& volume : part_at(pod, "/spec/volumes")) {
@@ -60,7 +60,7 @@ Result<std::vector<nlohmann::json>> pods_of(const std::string& stateful_set) {
 Result<> check_releases(const ChartArguments& arguments, const std::vector<nlohmann::json>& pods,
                         bool has_stateful_set) {
   if (pods.empty()) return {};
-  const auto status = StatusSession(arguments.host).status().value_or(admin::ClusterStatus());
+  const auto status = StatusSession(arguments.host).status().value_or(health::ClusterStatus());
   if (std::ranges::all_of(pods, [&](const nlohmann::json& pod) {
         return deploy::is_supported_release(release_of(pod, status, arguments.stateful_set));
       }))
@@ -119,7 +119,7 @@ Result<> check_scale_down(const ChartArguments& arguments, const nlohmann::json&
   if (arguments.replicas >= running) return {};
 
   KR_TRY(auto status, StatusSession(arguments.host).status());
-  const admin::RingStatus ring = status.newest_ring();
+  const health::RingStatus ring = status.newest_ring();
   for (int number = running - 1; number >= arguments.replicas; --number) {
     const std::string pod = fmt::format("{}-{}", arguments.stateful_set, number);
     for (auto& member : ring.nodes)

@@ -18,7 +18,7 @@ Facts::Facts(const std::string& report) {
     if (const auto equals = line.find('='); equals != std::string::npos)
       values_[line.substr(0, equals)] = line.substr(equals + 1);
   }
-  status_ = parse_message<admin::ClusterStatus>(get("status")).value_or(admin::ClusterStatus());
+  status_ = parse_message<health::ClusterStatus>(get("status")).value_or(health::ClusterStatus());
   for (const auto& node : status_.nodes)
     if (node.label == status_.asked) self_ = node;
 }

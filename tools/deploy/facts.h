@@ -20,16 +20,16 @@ class Facts {
   const std::vector<std::string>& problems() const { return problems_; }
   bool is_running() const { return get("unit") == "active"; }
   /// The node's `kraken status -o json`, and its own row in it. That is not `up` if it does not respond.
-  const admin::ClusterStatus& status() const { return status_; }
-  const admin::NodeStatus& self() const { return self_; }
+  const health::ClusterStatus& status() const { return status_; }
+  const health::NodeStatus& self() const { return self_; }
   /// What the node says, or the installed version if it does not respond. Empty if it is stopped.
   std::string running_release() const;
 
  private:
   std::map<std::string, std::string> values_;
   std::vector<std::string> problems_;
-  admin::ClusterStatus status_;
-  admin::NodeStatus self_;
+  health::ClusterStatus status_;
+  health::NodeStatus self_;
 };
 
 /// All reasons not to deploy to the host, each with its remedy.

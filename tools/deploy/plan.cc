@@ -209,7 +209,7 @@ class NodePlanner {
   const Goal& goal_;
   const FactsByHost& facts_;
   const HostGoal* witness_ = nullptr;              // the node with the newest ring; null if none reports one
-  std::map<std::string, admin::RingMember> ring_;  // its active members
+  std::map<std::string, health::RingMember> ring_;  // its active members
   HostGoals replacements_;
   Plan plan_;
 };

@@ -54,8 +54,8 @@ Result<> check_file_for_rollout(const std::string& file, const RolloutCheckArgum
     return agent::check_files(enrolled.config);
   }
   KR_TRY(const auto loaded, config::load_node(options));
-  Result<> checked = admin::check_node_files(loaded.config);
-  if (checked) checked = admin::check_data(loaded.config);
+  Result<> checked = offline::check_node_files(loaded.config);
+  if (checked) checked = offline::check_data(loaded.config);
   if (checked) checked = check_logins_are_expected(loaded.config.access, arguments.chart.host);
   if (!checked) return std::unexpected(std::move(checked).error().within(file));
   return {};

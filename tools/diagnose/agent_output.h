@@ -6,6 +6,6 @@
 namespace kraken::tools {
 
 /// Returns "1 missing, 12 ready", or "none".
-std::string states_text(const admin::AgentCounts& states);
+std::string states_text(const health::AgentCounts& states);
 
 }  // namespace kraken::tools

@@ -13,7 +13,7 @@ namespace kraken::tools {
 namespace {
 
 struct AgentsArguments {
-  admin::AgentQuery query;
+  health::AgentQuery query;
   unsigned offset = 0, limit = 0;
 
   void declare(Options& options) {
@@ -29,9 +29,9 @@ struct AgentsArguments {
   }
 };
 
-std::string agent_table(const std::vector<admin::AgentStatus>& agents) {
+std::string agent_table(const std::vector<health::AgentStatus>& agents) {
   Rows rows{{"AGENT", "ADDRESS", "STATE", "VERSION", "ZONE", "CACHE", "LAST REPORT", "PROBLEM"}};
-  for (const admin::AgentStatus& agent : agents)
+  for (const health::AgentStatus& agent : agents)
     rows.push_back({agent.name, agent.address, agent.state, or_dash(agent.version), or_dash(agent.zone),
                     agent.cache_bytes ? human_bytes(static_cast<double>(*agent.cache_bytes)) : "-",
                     human_duration(agent.heard_s) + " ago", or_dash(quote_node(agent.problem))});
@@ -39,7 +39,7 @@ std::string agent_table(const std::vector<admin::AgentStatus>& agents) {
 }
 
 Outcome show_agents(const AgentsArguments& arguments, const AdminSession& cluster) {
-  admin::AgentQuery query = arguments.query;
+  health::AgentQuery query = arguments.query;
   query.offset = arguments.offset;
   query.limit = arguments.limit;
   KR_TRY(const auto list, cluster.call(api::kStatus.agents(query)));
@@ -56,12 +56,12 @@ Outcome show_agents(const AgentsArguments& arguments, const AdminSession& cluste
 
 }  // namespace
 
-std::string states_text(const admin::AgentCounts& states) {
+std::string states_text(const health::AgentCounts& states) {
   std::vector<std::string> parts;
-  for (const std::string_view state : admin::agent_state::kAll)
+  for (const std::string_view state : health::agent_state::kAll)
     if (const auto found = states.find(std::string(state)); found != states.end() && found->second > 0)
       parts.push_back(
-          fmt::format("{} {}", found->second, state == admin::agent_state::kProblem ? "with a problem" : state));
+          fmt::format("{} {}", found->second, state == health::agent_state::kProblem ? "with a problem" : state));
   return parts.empty() ? "none" : fmt::format("{}", fmt::join(parts, ", "));
 }
 

@@ -14,11 +14,11 @@ class DoctorRemote final : public doctor::Remote {
                           Duration timeout) override {
     return caller_.get(host, port, path, timeout);
   }
-  Result<admin::NodeStatus> node_status(const Target& node, Duration timeout) override {
+  Result<health::NodeStatus> node_status(const Target& node, Duration timeout) override {
     caller_.use(node.scheme);  // for the node's metrics
     return session(node, timeout).call(api::kStatus.node());
   }
-  Result<admin::ClusterStatus> status(const Target& node, Duration timeout) override {
+  Result<health::ClusterStatus> status(const Target& node, Duration timeout) override {
     return session(node, timeout).status();
   }
 

@@ -6,9 +6,9 @@
 
 namespace kraken::tools {
 
-std::string problem_lines(const std::vector<admin::Problem>& problems) {
+std::string problem_lines(const std::vector<health::Problem>& problems) {
   std::string text;
-  for (const admin::Problem& problem : problems)
+  for (const health::Problem& problem : problems)
     append_to(text, "Problem: {}\n  {}{}; next: {}\n", problem_text(problem), printable(problem.code),
               problem.since ? " since " + to_rfc3339(*problem.since) : "", problem_next(problem));
   return text;

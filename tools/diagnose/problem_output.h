@@ -12,6 +12,6 @@ namespace kraken::tools {
 inline constexpr std::string_view kNoAnswerFrom = "warning: no answer from ";
 
 /// Returns two lines for each problem.
-std::string problem_lines(const std::vector<admin::Problem>& problems);
+std::string problem_lines(const std::vector<health::Problem>& problems);
 
 }  // namespace kraken::tools

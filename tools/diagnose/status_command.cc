@@ -59,14 +59,14 @@ std::string bytes_text(std::optional<std::uint64_t> bytes) {
   return bytes ? human_bytes(static_cast<double>(*bytes)) : "-";
 }
 
-std::string disk_text(const admin::NodeStatus& node, const char* which) {
+std::string disk_text(const health::NodeStatus& node, const char* which) {
   if (!node.disk.contains(which)) return "-";
-  const admin::DiskStatus& disk = node.disk.at(which);
+  const health::DiskStatus& disk = node.disk.at(which);
   return disk.free_bytes ? fmt::format("{} / {}", bytes_text(disk.used_bytes), bytes_text(disk.free_bytes))
                          : disk.error;
 }
 
-std::string roles_text(const admin::NodeStatus& node) {
+std::string roles_text(const health::NodeStatus& node) {
   std::string out;
   for (const auto& [role, port] : node.roles) out += (out.empty() ? "" : ",") + role;
   return out;
@@ -74,25 +74,25 @@ std::string roles_text(const admin::NodeStatus& node) {
 
 /// The ring as the node that has heard of the latest one sees it, what a further one waits for, and the shards on the
 /// way.
-void append_ring(std::string& out, const admin::ClusterStatus& status, bool verbose) {
+void append_ring(std::string& out, const health::ClusterStatus& status, bool verbose) {
   const std::string waits_for = status.pending_ring_change();
-  for (const admin::NodeStatus& node : status.nodes) {
+  for (const health::NodeStatus& node : status.nodes) {
     // Without a quorum, an empty node advises a replacement that cannot work.
     if (node.up && node.ring.standing != "member" && status.summary.without_leader.empty())
       append_to(out, "  {}: {}\n", node.label, node.ring.standing);
   }
-  const admin::RingStatus ring = status.newest_ring();
+  const health::RingStatus ring = status.newest_ring();
   if (ring.epoch == 0) return;
-  const auto active = std::ranges::count_if(ring.nodes, &admin::RingMember::is_active);
+  const auto active = std::ranges::count_if(ring.nodes, &health::RingMember::is_active);
   append_to(out, "Ring:   {}{} {}, {}\n", verbose ? fmt::format("epoch {}, ", ring.epoch) : "", active,
             active == 1 ? "node" : "nodes",
             ring.settled ? "settled" : fmt::format("{} of {} shards rebalanced", ring.satisfied, ring.shards));
   if (!waits_for.empty()) append_to(out, "  ring change pending: {}\n", waits_for);
   std::size_t moving = 0;
-  for (const admin::ShardStatus& shard : status.shards) {
+  for (const health::ShardStatus& shard : status.shards) {
     if (!shard.move) continue;
     if (++moving > kShardsShown) continue;
-    const admin::ShardMove& move = *shard.move;
+    const health::ShardMove& move = *shard.move;
     append_to(out, "  shard {}: {}{}{}, {} %{}\n", shard.shard, move.phase, move.to.empty() ? "" : ", to " + move.to,
               move.from.empty() ? "" : ", from " + move.from, move.percent,
               move.behind > 0 ? fmt::format(", {} entries behind", move.behind) : "");
@@ -100,8 +100,8 @@ void append_ring(std::string& out, const admin::ClusterStatus& status, bool verb
   if (moving > kShardsShown) append_to(out, "  and {} more shards\n", moving - kShardsShown);
 }
 
-std::string repair_text(const admin::ClusterStatus& status) {
-  const admin::RepairStatus& repair = status.repair;
+std::string repair_text(const health::ClusterStatus& status) {
+  const health::RepairStatus& repair = status.repair;
   const auto all = status.shards_to_repair();
   const auto satisfied = repair.shards_satisfied;
   if (all > 0 && satisfied == all) return "all blobs are balanced";
@@ -114,23 +114,23 @@ std::string repair_text(const admin::ClusterStatus& status) {
 }
 
 /// With the values that have been on their way for the longest, and why.
-void append_remotes(std::string& out, const admin::ClusterStatus& status) {
-  for (const admin::RemoteStatus& remote : status.remotes) {
+void append_remotes(std::string& out, const health::ClusterStatus& status) {
+  for (const health::RemoteStatus& remote : status.remotes) {
     const auto waiting = remote.waiting;
     append_to(out, "Remote: {}: {}\n", remote.name,
               waiting == 0
                   ? "has everything"
                   : fmt::format("{} changes pending, the oldest for {}", waiting, human_duration(remote.lag_s)));
-    for (const admin::LateValue& late : remote.oldest)
+    for (const health::LateValue& late : remote.oldest)
       append_to(out, "  {} {}: {}\n", human_duration(late.age_s), late.value,
                 printable(late.error.empty() ? "in progress" : late.error));
   }
 }
 
-void append_nodes(std::string& out, const std::vector<admin::NodeStatus>& nodes) {
+void append_nodes(std::string& out, const std::vector<health::NodeStatus>& nodes) {
   Rows rows{{"NODE", "ADDRESS", "STATE", "UPTIME", "LEADS", "LAG", "METADATA / FREE", "BLOBS / FREE", "MEMORY",
              "AGENTS", "VERSION"}};
-  for (const admin::NodeStatus& node : nodes) {
+  for (const health::NodeStatus& node : nodes) {
     if (!node.up) {
       rows.push_back({node.label, node.host, state_of(node), "-", "-", "-", "-", "-", "-", "-", "-"});
       continue;
@@ -144,30 +144,30 @@ void append_nodes(std::string& out, const std::vector<admin::NodeStatus>& nodes)
   append_to(out, "{}\n", format_table(rows));
 }
 
-std::string agent_state_text(const admin::AgentStatus& agent) {
-  const std::string_view state = admin::state_of(agent);
-  if (state == admin::agent_state::kUnknown) return "unknown: last report " + human_duration(agent.heard_s) + " ago";
-  return state == admin::agent_state::kProblem ? quote_node(agent.problem) : std::string(state);
+std::string agent_state_text(const health::AgentStatus& agent) {
+  const std::string_view state = health::state_of(agent);
+  if (state == health::agent_state::kUnknown) return "unknown: last report " + human_duration(agent.heard_s) + " ago";
+  return state == health::agent_state::kProblem ? quote_node(agent.problem) : std::string(state);
 }
 
 /// Those that wait for something first, since a fleet has more than a terminal.
-void append_agents(std::string& out, const admin::ClusterStatus& status) {
+void append_agents(std::string& out, const health::ClusterStatus& status) {
   Rows rows{{"AGENT", "ADDRESS", "STATE"}};
   for (const bool is_ready : {false, true})
-    for (const admin::AgentStatus& agent : status.agents)
-      if ((admin::state_of(agent) == admin::agent_state::kReady) == is_ready && rows.size() <= kAgentsShown)
+    for (const health::AgentStatus& agent : status.agents)
+      if ((health::state_of(agent) == health::agent_state::kReady) == is_ready && rows.size() <= kAgentsShown)
         rows.push_back({agent.name, agent.address, agent_state_text(agent)});
   if (!status.agents.empty()) append_to(out, "{}\n", format_table(rows));
   if (!status.agent_states.empty())
     append_to(out, "Agents: {}; `kraken agents` lists them\n", states_text(status.agent_states));
 }
 
-void append_last_hour(std::string& out, const admin::ClusterStatus& status) {
+void append_last_hour(std::string& out, const health::ClusterStatus& status) {
   const PullTotals& hour = status.last_hour;
   const std::string requests =
       fmt::format("agents served {} requests, failed {} and passed on {}", hour.served, hour.failed, hour.passed_on);
   if (!status.savings) return append_to(out, "Last hour: {}\n", requests);
-  const admin::Savings& savings = *status.savings;
+  const health::Savings& savings = *status.savings;
   const auto share = [&](std::uint64_t bytes) {
     return std::lround(100 * static_cast<double>(bytes) / static_cast<double>(savings.received_bytes));
   };
@@ -183,14 +183,14 @@ void append_last_hour(std::string& out, const admin::ClusterStatus& status) {
   if (!savings.partial.empty()) append_to(out, "  these figures are {}\n", savings.partial);
 }
 
-std::string backlog_text(const admin::Backlog& backlog) {
+std::string backlog_text(const health::Backlog& backlog) {
   return fmt::format("{} pending, the oldest for {}", backlog.waiting, human_duration(backlog.oldest_seconds));
 }
 
-void append_backlogs(std::string& out, const admin::ClusterStatus& status) {
+void append_backlogs(std::string& out, const health::ClusterStatus& status) {
   for (const auto& [kind, backlog] : status.tasks)
     if (backlog.waiting > 0) append_to(out, "Tasks:  {}: {}\n", kind, backlog_text(backlog));
-  for (const admin::BackendStatus& backend : status.backends)
+  for (const health::BackendStatus& backend : status.backends)
     append_to(out, "Backend: {}: {}{}\n", pod_name(backend.name), state_of(backend),
               backend.waiting > 0 ? "; " + backlog_text(backend) : "");
 }
@@ -206,42 +206,42 @@ void append_backup(std::string& out, const Result<BackupSummary>& backup) {
   append_to(out, "Backup: {}\n", text);
 }
 
-void append_first_expiry(std::string& out, const std::vector<admin::NodeStatus>& nodes) {
+void append_first_expiry(std::string& out, const std::vector<health::NodeStatus>& nodes) {
   std::map<std::string, std::string> by_time;
-  for (const admin::NodeStatus& node : nodes)
-    for (const admin::CertificateExpiry& one : node.certificates)
+  for (const health::NodeStatus& node : nodes)
+    for (const health::CertificateExpiry& one : node.certificates)
       by_time.emplace(one.not_after, fmt::format("{} on {}", one.name, node.label));
   if (!by_time.empty())
     append_to(out, "TLS:    certificates are valid until {} ({})\n", by_time.begin()->first, by_time.begin()->second);
 }
 
 /// What only support and membership changes need.
-void append_details(std::string& out, const admin::ClusterStatus& status) {
-  for (const admin::NodeStatus& node : status.nodes)
+void append_details(std::string& out, const health::ClusterStatus& status) {
+  for (const health::NodeStatus& node : status.nodes)
     if (node.up)
       append_to(out, "Node:   {}: incarnation {}, roles {}\n", node.label, node.incarnation, roles_text(node));
   append_to(out, "{}\n", status.words);
 }
 
 /// The nodes that a new or wiped node waits for. Empty once a reachable node has been a member of a cluster.
-std::vector<const admin::NodeStatus*> awaited_nodes(const admin::ClusterStatus& status) {
-  std::vector<const admin::NodeStatus*> awaited;
+std::vector<const health::NodeStatus*> awaited_nodes(const health::ClusterStatus& status) {
+  std::vector<const health::NodeStatus*> awaited;
   if (status.newest_ring().epoch != 0) return awaited;
-  for (const admin::NodeStatus& node : status.nodes)
+  for (const health::NodeStatus& node : status.nodes)
     if (!node.up) awaited.push_back(&node);
   return awaited;
 }
 
 /// In place of the problems, which all follow from this.
-void append_awaited(std::string& out, const std::vector<const admin::NodeStatus*>& awaited) {
+void append_awaited(std::string& out, const std::vector<const health::NodeStatus*>& awaited) {
   append_to(out, "Unavailable: no reachable node has joined the cluster yet; start these nodes, or open their ports\n");
-  for (const admin::NodeStatus* node : awaited) append_to(out, "  {}: {}\n", node->label, printable(node->error));
+  for (const health::NodeStatus* node : awaited) append_to(out, "  {}: {}\n", node->label, printable(node->error));
 }
 
-void append_table(std::string& out, const admin::ClusterStatus& status, bool verbose) {
+void append_table(std::string& out, const health::ClusterStatus& status, bool verbose) {
   if (const auto awaited = awaited_nodes(status); !awaited.empty() && !verbose) return append_awaited(out, awaited);
   append_to(out, "{}\n", status.health.text);
-  if (std::ranges::any_of(status.nodes, &admin::NodeStatus::open))
+  if (std::ranges::any_of(status.nodes, &health::NodeStatus::open))
     append_to(out, "Open: anyone who reaches the nodes can read, write and administer without a login (access.open)\n");
   out += problem_lines(status.problems);
   append_last_hour(out, status);
@@ -249,13 +249,13 @@ void append_table(std::string& out, const admin::ClusterStatus& status, bool ver
   append_nodes(out, status.nodes);
   append_agents(out, status);
   std::map<std::string, std::uint64_t> checks;
-  for (const admin::NodeStatus& node : status.nodes)
+  for (const health::NodeStatus& node : status.nodes)
     for (const auto& [result, count] : node.pull_secrets) checks[result] += count;
   if (!checks.empty())
     append_to(out, "Requests for private images: {} approved, {} denied, {} without a pull secret\n",
               checks["approved"], checks["denied"], checks["missing"]);
   std::set<std::string> notes;
-  for (const admin::NodeStatus& node : status.nodes) notes.insert(node.notes.begin(), node.notes.end());
+  for (const health::NodeStatus& node : status.nodes) notes.insert(node.notes.begin(), node.notes.end());
   for (const std::string& note : notes) append_to(out, "Note: {}\n", printable(note));
   const auto& shards = status.summary;
   std::string leaders;
@@ -274,12 +274,12 @@ void append_table(std::string& out, const admin::ClusterStatus& status, bool ver
   if (verbose) append_details(out, status);
 }
 
-bool fails_clients(const admin::ClusterStatus& status) {
+bool fails_clients(const health::ClusterStatus& status) {
   return status.has_problem(ProblemCode::kNoLeader) || status.has_problem(ProblemCode::kPullsFailing) ||
          status.has_problem(ProblemCode::kPushesFailing);
 }
 
-bool has_reached(const admin::ClusterStatus& status, const std::string& goal) {
+bool has_reached(const health::ClusterStatus& status, const std::string& goal) {
   if (goal == "serving")
     return !status.has_problem(ProblemCode::kNoLeader) && !status.has_problem(ProblemCode::kNoPushes) &&
            !status.has_problem(ProblemCode::kPushesFailing);
@@ -309,7 +309,7 @@ Outcome watch_status(const StatusArguments& arguments, Printer& out) {
     if (std::exchange(last_headline, gist) != gist) emit_change("health", line);
     if (status) {
       std::set<std::string> ended = std::exchange(known, {});
-      for (const admin::Problem& problem : status->problems) {
+      for (const health::Problem& problem : status->problems) {
         const std::string key = problem.code + " " + problem.subject;
         if (known.insert(key).second && ended.erase(key) == 0)
           emit_change("problem", problem_text(problem) + "; next: " + problem_next(problem));

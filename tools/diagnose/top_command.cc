@@ -28,7 +28,7 @@ struct TopArguments {
 struct TopColumn {
   const char* heading;
   const char* field;
-  double (*counter)(const admin::Counters&);  // of which the field is the rate; null: it is something else
+  double (*counter)(const health::Counters&);  // of which the field is the rate; null: it is something else
   std::string (*format)(double);
 };
 
@@ -36,41 +36,41 @@ std::string one_decimal(double value) { return fmt::format("{:.1f}", value); }
 std::string as_percent(double share) { return fmt::format("{:.0f}%", 100 * share); }
 
 template <auto member>
-double total_of(const admin::Counters& counters) {
+double total_of(const health::Counters& counters) {
   return static_cast<double>(counters.*member);
 }
 
 constexpr TopColumn kTopColumns[] = {
-    {"CPU", "cpu_cores", total_of<&admin::Counters::cpu_seconds>, as_percent},
+    {"CPU", "cpu_cores", total_of<&health::Counters::cpu_seconds>, as_percent},
     {"MEMORY", "resident_bytes", nullptr, human_bytes},
-    {"REGISTRY/S", "registry_requests_per_second", total_of<&admin::Counters::registry_requests>, one_decimal},
-    {"TAGS/S", "tag_requests_per_second", total_of<&admin::Counters::tag_requests>, one_decimal},
-    {"TRACKER/S", "tracker_requests_per_second", total_of<&admin::Counters::tracker_requests>, one_decimal},
-    {"5XX/S", "server_errors_per_second", total_of<&admin::Counters::server_errors>, one_decimal},
-    {"RECEIVED/S", "received_bytes_per_second", total_of<&admin::Counters::received_bytes>, human_bytes},
-    {"SEEDED/S", "seeded_bytes_per_second", total_of<&admin::Counters::seeded_bytes>, human_bytes},
-    {"COMMITS/S", "commits_per_second", total_of<&admin::Counters::commits>, one_decimal},
+    {"REGISTRY/S", "registry_requests_per_second", total_of<&health::Counters::registry_requests>, one_decimal},
+    {"TAGS/S", "tag_requests_per_second", total_of<&health::Counters::tag_requests>, one_decimal},
+    {"TRACKER/S", "tracker_requests_per_second", total_of<&health::Counters::tracker_requests>, one_decimal},
+    {"5XX/S", "server_errors_per_second", total_of<&health::Counters::server_errors>, one_decimal},
+    {"RECEIVED/S", "received_bytes_per_second", total_of<&health::Counters::received_bytes>, human_bytes},
+    {"SEEDED/S", "seeded_bytes_per_second", total_of<&health::Counters::seeded_bytes>, human_bytes},
+    {"COMMITS/S", "commits_per_second", total_of<&health::Counters::commits>, one_decimal},
     {"SYNC", "sync_mean_seconds", nullptr, human_duration},
 };
 
 /// The rates are null for a node that is down or has restarted.
-OrderedJson rates_of(const admin::NodeStatus& node, const std::vector<admin::NodeStatus>& earlier_nodes) {
+OrderedJson rates_of(const health::NodeStatus& node, const std::vector<health::NodeStatus>& earlier_nodes) {
   OrderedJson row{{"node", node.label}};
   for (const TopColumn& column : kTopColumns) row[column.field] = nullptr;
   if (node.up) row["resident_bytes"] = node.resident_bytes;
-  for (const admin::NodeStatus& earlier : earlier_nodes) {
+  for (const health::NodeStatus& earlier : earlier_nodes) {
     const double elapsed = node.uptime_s - earlier.uptime_s;
     if (earlier.label != node.label || !earlier.up || !node.up || elapsed <= 0) continue;
     const auto increase = [&](auto total) { return std::max(0.0, total(node.counters) - total(earlier.counters)); };
     for (const TopColumn& column : kTopColumns)
       if (column.counter != nullptr) row[column.field] = increase(column.counter) / elapsed;
-    if (const double syncs = increase(total_of<&admin::Counters::syncs>); syncs > 0)
-      row["sync_mean_seconds"] = increase(total_of<&admin::Counters::sync_seconds>) / syncs;
+    if (const double syncs = increase(total_of<&health::Counters::syncs>); syncs > 0)
+      row["sync_mean_seconds"] = increase(total_of<&health::Counters::sync_seconds>) / syncs;
   }
   return row;
 }
 
-std::string rates_text(const OrderedJson& rates, const admin::ClusterStatus& status) {
+std::string rates_text(const OrderedJson& rates, const health::ClusterStatus& status) {
   Rows rows{{"NODE"}};
   for (const TopColumn& column : kTopColumns) rows.back().emplace_back(column.heading);
   for (const OrderedJson& node : rates) {
@@ -96,7 +96,7 @@ Outcome show_top(const TopArguments& arguments, Printer& out) {
       continue;
     }
     OrderedJson rates = OrderedJson::array();
-    for (const admin::NodeStatus& node : status->nodes) rates.push_back(rates_of(node, earlier->nodes));
+    for (const health::NodeStatus& node : status->nodes) rates.push_back(rates_of(node, earlier->nodes));
     const OrderedJson result{{"nodes", rates}, {"problems", json_fields::encode(status->problems)}};
     const Value shown = cluster.document("top", result, rates_text(rates, *status), -1);
     if (redraws) {

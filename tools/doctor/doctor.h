@@ -53,8 +53,8 @@ class Remote {
   virtual Result<> accepts(const Target& target, Duration timeout) = 0;
   virtual Result<std::string> get(const std::string& host, std::uint16_t port, const std::string& path,
                                   Duration timeout) = 0;
-  virtual Result<admin::NodeStatus> node_status(const Target& node, Duration timeout) = 0;
-  virtual Result<admin::ClusterStatus> status(const Target& node, Duration timeout) = 0;
+  virtual Result<health::NodeStatus> node_status(const Target& node, Duration timeout) = 0;
+  virtual Result<health::ClusterStatus> status(const Target& node, Duration timeout) = 0;
 };
 
 const char* kind_word(Finding::Kind kind);

@@ -36,7 +36,7 @@ class Node {
     check_process(metrics_, findings_);
     check_certificates(config_.tls, "node", findings_);
     if (!running_ && config_.access.is_on() && ::geteuid() == 0)  // other users cannot tell
-      for (const Error& fault : admin::check_access_files(config_.access)) findings_.bad("access", fault.detail);
+      for (const Error& fault : offline::check_access_files(config_.access)) findings_.bad("access", fault.detail);
     if (!running_ && config_.access.is_on() && config_.p2p.access == "off")
       findings_.note("p2p.access", std::string(kOpenPeersText));
     check_cluster(own.value_or(""));
@@ -61,15 +61,15 @@ class Node {
     const auto whole = remote_.status(*node, kNodeTimeout);
     if (!whole) return findings_.bad("cluster", whole.error().detail);
     if (whole->problems.empty()) findings_.good("cluster", "no node reports a problem");
-    for (const admin::Problem& problem : whole->problems) add_problem(problem, status->label);
+    for (const health::Problem& problem : whole->problems) add_problem(problem, status->label);
     check_peer_ports(whole->agents);
   }
 
-  void check_peer_ports(const std::vector<admin::AgentStatus>& agents) {
+  void check_peer_ports(const std::vector<health::AgentStatus>& agents) {
     constexpr std::size_t kDialledMax = 8;
     std::size_t open = 0;
     std::vector<std::string> closed;
-    for (const admin::AgentStatus& agent : agents) {
+    for (const health::AgentStatus& agent : agents) {
       if (agent.peer_port == 0 || agent.is_overdue() || open + closed.size() == kDialledMax) continue;
       const auto there = remote_.accepts({agent.address, agent.peer_port}, kNodeTimeout);
       if (there) ++open;
@@ -83,7 +83,7 @@ class Node {
                : findings_.note("peer port", agent + "; check that it is open between the agents");
   }
 
-  void add_problem(const admin::Problem& problem, const std::string& own) {
+  void add_problem(const health::Problem& problem, const std::string& own) {
     // These are mistakes in the setup: they last until somebody corrects them.
     constexpr std::pair<ProblemCode, std::string_view> kIds[] = {{ProblemCode::kConfigDiffers, "D04"},
                                                                  {ProblemCode::kPortClosed, "D12"},
@@ -104,7 +104,7 @@ class Node {
   void check_disk(const char* store, const char* key, const std::string& path, std::uint64_t needed,
                   const char* reserve) {
     Room room{.key = key, .path = path, .space = file::disk_space(visible(path)), .needed = needed, .reserve = reserve};
-    if (const admin::DiskStatus& disk = disks_[store]; disk.free_bytes && disk.total_bytes) {
+    if (const health::DiskStatus& disk = disks_[store]; disk.free_bytes && disk.total_bytes) {
       room.space = file::DiskSpace{.total_bytes = *disk.total_bytes, .available_bytes = *disk.free_bytes};
       // It begins again a little above where it stopped.
       if (disk.full) room.needed = needed + needed / 8;
@@ -151,7 +151,7 @@ class Node {
     const auto members = config::members(config_);
     if (!members) return findings_.bad("hashstate", members.error().detail);
     Bind bind{.key = "node.host",
-              .addresses = admin::address_options(config_, *members),
+              .addresses = offline::address_options(config_, *members),
               .others = {},
               .ports = {config_.proxy.port, config_.origin.port, config_.origin.peer_port, config_.tracker.port,
                         config_.build_index.port, config_.raft.port, config_.admin.port, config_.proxy.balanced_port,
@@ -185,7 +185,7 @@ class Node {
   Remote& remote_;
   bool running_ = false;
   std::string metrics_;
-  decltype(admin::NodeStatus::disk) disks_;  // as the process sees them, which may look where this user may not
+  decltype(health::NodeStatus::disk) disks_;  // as the process sees them, which may look where this user may not
 };
 
 }  // namespace

@@ -38,7 +38,7 @@ Result<> drop_transient_problems(Source& source, std::vector<Json>& results) {
 Result<Json> walk_files(Source& source, const std::string& test, const std::vector<std::string>& counts, Json& total) {
   Json problems = Json::array();
   for (Json from = 0; !from.is_null();) {
-    if (problems.size() >= admin::ShardCheck::kProblemsMax) {
+    if (problems.size() >= offline::ShardCheck::kProblemsMax) {
       total["truncated"] = true;
       break;
     }

@@ -10,7 +10,7 @@ struct CheckOptions {
   bool finds_orphans = false;
 };
 
-/// The results of admin::check_shard for all shards, added up. Also verifies a stopped node's checksums.
+/// The results of offline::check_shard for all shards, added up. Also verifies a stopped node's checksums.
 Result<Json> check(Source& source, const CheckOptions& options);
 
 }  // namespace kraken::tools::inspect

@@ -25,7 +25,7 @@ class RowReader {
       if (const auto checked = kv::check_rocksdb(directory); !checked) warn(checked.error().detail);
     }
     for (const std::string& name : families) {
-      KR_TRY(const kv::Family family, admin::parse_family(name));
+      KR_TRY(const kv::Family family, offline::parse_family(name));
       Parameters parameters{{"family", name},
                             {"prefix", options_.prefix},
                             {"after", options_.after},
@@ -67,7 +67,7 @@ class RowReader {
 
   Result<> read_pages(Parameters& parameters) {
     do {
-      parameters["limit"] = std::to_string(std::min<std::uint64_t>(remaining_, admin::kInspectRowsMax));
+      parameters["limit"] = std::to_string(std::min<std::uint64_t>(remaining_, offline::kInspectRowsMax));
       KR_TRY(Json page, source_.get(api::kInspect.rows, parameters));
       more_ = page.value("more", false);
       if (page["rows"].empty()) break;
@@ -81,7 +81,7 @@ class RowReader {
   Result<> read_tables(Parameters& parameters) {
     if (!options_.after.empty())
       return fail(Code::kInvalidArgument, "--after needs an intact column family; use `kraken inspect dump`");
-    KR_TRY(const auto query, admin::parse_inspect_query([&](const std::string& name) { return parameters[name]; }));
+    KR_TRY(const auto query, offline::parse_inspect_query([&](const std::string& name) { return parameters[name]; }));
     KR_TRY(const auto directory, source_.metadata_directory());
     if (!tables_) {
       KR_TRY(tables_, kv::read_tables(directory));
@@ -95,12 +95,12 @@ class RowReader {
       if (table.family != kv::name(query.family) || more_) continue;
       const auto salvaged =
           kv::salvage_table(directory / table.file, [&](std::string_view key, std::string_view value) {
-            const auto row = admin::select_row(query, key, value);
+            const auto row = offline::select_row(query, key, value);
             if (!row) return true;
             more_ = remaining_ == 0;
             if (more_) return false;
             --remaining_;
-            each_(admin::row_json(*row));
+            each_(offline::row_json(*row));
             return true;
           });
       if (!salvaged) warn(salvaged.error().detail);
@@ -156,7 +156,7 @@ Outcome scan(Source& source, const RowOptions& options, Printer& out) {
   // The JSON is one document, so it is bounded.
   const bool is_collected = out.format() == Output::kJson;
   const std::uint64_t wanted = options.limit.value_or(100);
-  const std::uint64_t limit = is_collected ? std::min<std::uint64_t>(wanted, admin::kInspectRowsMax) : wanted;
+  const std::uint64_t limit = is_collected ? std::min<std::uint64_t>(wanted, offline::kInspectRowsMax) : wanted;
   Json rows = Json::array();
   std::string last;
   RowReader reader(source, options, limit, [&](const Json& row) {

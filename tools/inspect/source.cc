@@ -25,7 +25,7 @@ Result<Json> parse_response(const Result<std::string>& text) {
 Result<Json> Source::get(const http::Route& route, Parameters parameters) {
   if (is_running()) return request(route, parameters);
   KR_TRY(kv::Store* const opened, store());
-  return parse_response(admin::answer_inspect({.store = *opened, .blobs = blob_directory()}, route.path,
+  return parse_response(offline::answer_inspect({.store = *opened, .blobs = blob_directory()}, route.path,
                                               [&](const std::string& name) { return parameters[name]; }));
 }
 
@@ -33,7 +33,7 @@ Result<Json> Source::checkpoint(const std::string& directory) {
   if (directory.empty()) return fail(Code::kInvalidArgument, "--checkpoint_dir is empty");
   if (is_running()) return request(api::kInspect.checkpoint, {{"directory", directory}});
   KR_TRY(kv::Store* const opened, store());
-  return parse_response(admin::write_checkpoint(*opened, directory));
+  return parse_response(offline::write_checkpoint(*opened, directory));
 }
 
 Result<Json> Source::tables() {
@@ -46,7 +46,7 @@ Result<Json> Source::tables() {
         table->level = live.level;
     std::erase_if(found, [](const kv::Table& table) { return !table.level; });  // left by an interrupted compaction
   }
-  return parse_response(admin::tables_json(found));
+  return parse_response(offline::tables_json(found));
 }
 
 Result<std::filesystem::path> Source::metadata_directory() const {

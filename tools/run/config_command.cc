@@ -45,11 +45,11 @@ Outcome with_configuration(ConfigArguments arguments, const auto& for_node, cons
   };
   if (arguments.kind == "agent" || (arguments.kind == "auto" && is_agents_file(options)))
     return conclude(load_enrolled_agent(options), agent::check_files, for_agent);
-  return conclude(config::load_node(options), admin::check_node_files, for_node);
+  return conclude(config::load_node(options), offline::check_node_files, for_node);
 }
 
 Result<std::string> node_verdict(const std::string& file, const config::Loaded<config::NodeConfig>& loaded) {
-  KR_CHECK(admin::check_data(loaded.config));
+  KR_CHECK(offline::check_data(loaded.config));
   const auto own = config::own_label(loaded.config, config::host_identity());
   const std::string label = own ? fmt::format(" (this host is node {})", *own)
                                 : fmt::format("\nkraken: on this machine: {}", own.error().detail);

@@ -29,7 +29,7 @@ Result<> FoundingWait::obtain(const config::NodeConfig& config, const std::strin
     }
     return !stops_within(Backoff{std::chrono::milliseconds(100), std::chrono::seconds(1)}.after(rounds));
   };
-  KR_TRY(lock_, admin::obtain_keys(config, label, loops, pause));
+  KR_TRY(lock_, offline::obtain_keys(config, label, loops, pause));
   return {};
 }
 

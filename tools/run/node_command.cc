@@ -215,7 +215,7 @@ Outcome run_node(const NodeArguments& arguments) {
   auto label = config::own_label(loaded->config, config::host_identity());
   if (!label) return bad_configuration(label.error());
   if (const auto secret = config::shared_secret(); !secret) return bad_configuration(secret.error());
-  if (const auto files = admin::check_node_files(loaded->config); !files) return bad_configuration(files.error());
+  if (const auto files = offline::check_node_files(loaded->config); !files) return bad_configuration(files.error());
   config::NodeConfig running = loaded->config;
   const int policy_error = prefer_batches();
   log::configure(level_of(running.log), format_of(running.log), "node " + *label);
@@ -225,7 +225,7 @@ Outcome run_node(const NodeArguments& arguments) {
   warn_of(*loaded, arguments);
   raise_descriptor_limit();
   // Before the node replaces its certificate with one for a wrong label.
-  if (const auto data = running.tls.is_generated ? admin::check_data(running) : Result<>();
+  if (const auto data = running.tls.is_generated ? offline::check_data(running) : Result<>();
       !data && data.error().code == Code::kDenied)
     return bad_configuration(data.error(), "node " + *label);
   FoundingWait founding;
@@ -251,7 +251,7 @@ Outcome run_node(const NodeArguments& arguments) {
     const auto load_again = [&]() -> Result<config::Loaded<config::NodeConfig>> {
       KR_TRY(auto again, config::load_node(options));
       KR_CHECK(config::own_label(again.config, config::host_identity()));
-      KR_CHECK(admin::check_node_files(again.config));
+      KR_CHECK(offline::check_node_files(again.config));
       KR_CHECK(node->check_rules(again.config.access));
       if (again.config.hashstate != running.hashstate) KR_CHECK(node->set_hashstate(again.config));
       return again;

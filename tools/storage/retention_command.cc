@@ -122,8 +122,8 @@ Outcome list_rules(const AdminSession& cluster) {
     return seconds == 0 ? "-" : human_duration(static_cast<double>(seconds));
   };
   Rows rows{{"REPOSITORIES", "TAGS", "NEWEST", "PUSHED WITHIN", "PULLED WITHIN", "UNTAGGED", "SET BY", "SOURCE"}};
-  for (const tasks::StoredRetention& rule : all.rules)
-    for (const tasks::RetainedTags& one : rule.tags.empty() ? std::vector<tasks::RetainedTags>(1) : rule.all_tags())
+  for (const upkeep::StoredRetention& rule : all.rules)
+    for (const upkeep::RetainedTags& one : rule.tags.empty() ? std::vector<upkeep::RetainedTags>(1) : rule.all_tags())
       rows.push_back({pod_name(rule.repositories), or_dash(printable(one.tags)),
                       one.newest == 0 ? "-" : std::to_string(one.newest), period(one.pushed_within_s),
                       period(one.pulled_within_s), period(rule.untagged_s), or_dash(rule.by), rule.source});

@@ -17,10 +17,10 @@ struct TaskArguments {
 };
 
 /// Backend -> why it takes nothing, as its nodes say.
-std::map<std::string, std::string> failing_backends(const admin::ClusterStatus& status) {
+std::map<std::string, std::string> failing_backends(const health::ClusterStatus& status) {
   std::map<std::string, std::string> why;
-  for (const admin::NodeStatus& node : status.nodes)
-    for (const admin::FailingBackend& backend : node.backends) why.emplace(backend.name, backend.why);
+  for (const health::NodeStatus& node : status.nodes)
+    for (const health::FailingBackend& backend : node.backends) why.emplace(backend.name, backend.why);
   return why;
 }
 
@@ -35,7 +35,7 @@ Outcome list_tasks(const TaskArguments& arguments, const AdminSession& cluster) 
   auto answer = cluster.call(api::kUpkeep.tasks({arguments.limit}));
   if (!answer) return failure(answer.error(), "task ls");
   admin::PendingTasks& found = *answer;
-  const auto failing = failing_backends(StatusSession(cluster).status().value_or(admin::ClusterStatus()));
+  const auto failing = failing_backends(StatusSession(cluster).status().value_or(health::ClusterStatus()));
   for (admin::PendingTask& task : found.tasks) {
     const auto why = failing.find(task.backend);
     if (task.error.empty() && why != failing.end()) task.error = why->second;

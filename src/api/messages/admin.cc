@@ -7,7 +7,7 @@
 
 namespace kraken::admin {
 
-void RepairWork::add(const RepairWork& other) {
+void health::RepairWork::add(const health::RepairWork& other) {
   epoch = std::max(epoch, other.epoch);
   copies_left += other.copies_left;
   bytes_left += other.bytes_left;
@@ -16,7 +16,7 @@ void RepairWork::add(const RepairWork& other) {
   bytes_per_second += other.bytes_per_second;
   waits_for.insert(other.waits_for.begin(), other.waits_for.end());
   if (bytes_per_second > 0 && bytes_left > 0) eta_s = static_cast<double>(bytes_left) / bytes_per_second;
-}
+}  // namespace kraken::admin
 
 void GarbageSum::add(const GarbageSum& other) {
   blobs += other.blobs;
@@ -58,7 +58,7 @@ std::uint64_t ClusterStatus::shards_to_repair() const {
 
 namespace kraken {
 
-KR_MESSAGES(admin::ClusterStatus, admin::NodeStatus, admin::RolloutStatus, admin::PeerSummary, admin::Events,
+KR_MESSAGES(health::ClusterStatus, health::NodeStatus, health::RolloutStatus, admin::PeerSummary, admin::Events,
             admin::Checks, admin::AgentPull, admin::Pulls, admin::Fetches, admin::SwarmLook, admin::RightsState,
             admin::NodeRepairStart, admin::RepairStart, admin::NodeRepairProgress, admin::RepairProgress,
             admin::RepairPlan, admin::GcStatus, admin::BlobExplanation, admin::GcLine, admin::PendingTasks,

@@ -28,7 +28,7 @@ struct NodeEvent {
 
 struct Events {
   std::vector<NodeEvent> events{};
-  Strings unanswered{};
+  health::Strings unanswered{};
   void fields(this auto& s, auto each) { KR_REQUIRED(unanswered, events) }
 };
 
@@ -42,7 +42,7 @@ struct NodeCheck {
 
 struct Checks {
   std::vector<NodeCheck> nodes{};
-  Strings unanswered{};
+  health::Strings unanswered{};
   void fields(this auto& s, auto each) { KR_REQUIRED(unanswered, nodes) }
 };
 
@@ -62,11 +62,11 @@ struct AgentPull {
 struct Pulls {
   std::uint64_t agents = 0, asked = 0;  // of the running agents that have pulled the image
   std::vector<AgentPull> pulls{};
-  Strings unanswered{};
+  health::Strings unanswered{};
   std::string digest{}, resolved_by{};
   double lookup_seconds = 0;
   std::string upstream{};  // the backend that the nodes have recently fetched from
-  Strings incomplete{};    // as in teams::Whereabouts
+  health::Strings incomplete{};    // as in teams::Whereabouts
   void fields(this auto& s, auto each) {
     KR_REQUIRED(unanswered, agents, pulls, asked) KR_SPARSE(digest, resolved_by, lookup_seconds, upstream, incomplete)
   }
@@ -85,7 +85,7 @@ struct Fetches {
 
 struct SwarmLook {
   std::uint64_t agents = 0;
-  Strings unanswered{};
+  health::Strings unanswered{};
   std::vector<RawJson> hosts{};
   void fields(this auto& s, auto each) { KR_REQUIRED(agents, unanswered, hosts) }
 };
@@ -114,12 +114,12 @@ struct RepairEvent {
   void fields(this auto& s, auto each) { KR_REQUIRED(origin, content, what, error) }
 };
 
-struct NodeRepairProgress : RepairWork {
+struct NodeRepairProgress : health::RepairWork {
   std::string label{};
   std::uint64_t next = 0;
   std::vector<RepairEvent> events{};
   std::set<std::uint64_t> led{}, pending{};
-  RingStatus ring{};
+  health::RingStatus ring{};
   bool checks_files = false;
   std::uint64_t checked_records = 0;
   void fields(this auto& s, auto each) {
@@ -132,7 +132,7 @@ struct RepairedShards {
   void fields(this auto& s, auto each) { KR_REQUIRED(total, satisfied) }
 };
 
-struct RepairProgress : RepairWork {
+struct RepairProgress : health::RepairWork {
   bool satisfied = false;
   std::string why{}, cursor{};
   std::vector<RepairEvent> events{};

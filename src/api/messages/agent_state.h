@@ -12,7 +12,7 @@
 
 #include "src/base/message.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 namespace agent_state {
 inline constexpr std::string_view kProblem = "problem";  // it reports one, or shares its identity with another host
@@ -70,4 +70,4 @@ std::string_view state_of(const AgentStatus& agent);
 template <class Agent>
 std::vector<Agent> settle(std::vector<Agent> records);
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -8,7 +8,7 @@
 
 #include "src/api/messages/agent_state.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 struct Fleet {
   std::vector<FleetAgent> agents{};       // those that run, as far as anybody knows
@@ -52,7 +52,7 @@ struct AgentList {
   void fields(this auto& s, auto each) { KR_REQUIRED(agents, total, states, versions, unanswered, is_full) }
 };
 
-}  // namespace kraken::admin
+}  // namespace kraken::health
 
 namespace kraken::api {
 

@@ -4,9 +4,9 @@
 
 namespace kraken {
 
-KR_MESSAGES(tasks::StoredRetention, tasks::StoredRetentions)
+KR_MESSAGES(upkeep::StoredRetention, upkeep::StoredRetentions)
 
-tasks::StoredRetention tasks::StoredRetention::of(const config::RetentionRule& rule, std::string by, WallTime at) {
+upkeep::StoredRetention upkeep::StoredRetention::of(const config::RetentionRule& rule, std::string by, WallTime at) {
   const auto whole_seconds = [](Duration period) {
     return static_cast<std::uint64_t>(std::chrono::ceil<std::chrono::seconds>(period).count());
   };
@@ -22,13 +22,13 @@ tasks::StoredRetention tasks::StoredRetention::of(const config::RetentionRule& r
   return out;
 }
 
-std::vector<tasks::RetainedTags> tasks::StoredRetention::all_tags() const {
+std::vector<upkeep::RetainedTags> upkeep::StoredRetention::all_tags() const {
   std::vector<RetainedTags> all = more;
   if (!tags.empty()) all.insert(all.begin(), {tags, newest, pushed_within_s, pulled_within_s});
   return all;
 }
 
-config::RetentionRule tasks::StoredRetention::rule() const {
+config::RetentionRule upkeep::StoredRetention::rule() const {
   using std::chrono::seconds;
   config::RetentionRule out{.repositories = {repositories}, .tags = {}, .untagged = std::nullopt};
   for (const RetainedTags& one : all_tags())

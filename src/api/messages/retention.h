@@ -10,7 +10,7 @@
 #include "src/base/clock.h"
 #include "src/base/message.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 /// Zero stands for a setting that is absent.
 struct RetainedTags {
@@ -52,4 +52,4 @@ struct StoredRetentions {
   void fields(this auto& s, auto each) { KR_REQUIRED(rules) }
 };
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -4,12 +4,12 @@
 
 #include "src/base/printable.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 std::string problem_text(const Problem& problem) {
   const std::string& node = problem.node;
   return printable((node.empty() ? "" : node + ": ") + problem.text);
-}
+}  // namespace kraken::health
 
 std::string problem_next(const Problem& problem) {
   const std::string& node = problem.node;

@@ -13,7 +13,7 @@
 #include "src/base/outcomes.h"
 #include "src/base/problem_kinds.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 using Strings = std::vector<std::string>;
 
@@ -206,7 +206,7 @@ struct HashringSettings {
   void fields(this auto& s, auto each) { KR_REQUIRED(max_replica, hash) }
 };
 
-/// What repair has left to do, on one node or on several; see tasks::RepairStatus.
+/// What repair has left to do, on one node or on several; see upkeep::RepairStatus.
 struct RepairWork {
   std::uint64_t epoch = 0, copies_left = 0, bytes_left = 0, let_go_left = 0, without_copy = 0;
   double bytes_per_second = 0;
@@ -391,4 +391,4 @@ struct ClusterStatus {
   std::uint64_t shards_to_repair() const;
 };
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

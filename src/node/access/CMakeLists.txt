@@ -1,1 +1,1 @@
-kraken_directory(DEPS kraken_src_node_peers kraken_src_node_policy kraken_src_node_work kraken_src_registry)
+kraken_directory(DEPS kraken_src_node_peers kraken_src_node_policy kraken_src_node_jobs kraken_src_registry)

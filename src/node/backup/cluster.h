@@ -21,8 +21,8 @@ namespace kv { class Store; }
 namespace metadata { class Client; }
 namespace jobs { class Run; class Runner; }
 namespace peers { class Nodes; }
-namespace remotes { class Comparison; class Replication; }
-namespace tasks { class Retention; }
+namespace replication { class Comparison; class Replication; }
+namespace upkeep { class Retention; }
 // clang-format on
 }  // namespace kraken
 
@@ -42,9 +42,9 @@ struct Cluster {
   const content::Store& content;
   blobs::HashScrubber& scrubber;
   const backend::Backends* backends;  // null without any
-  remotes::Replication& replication;
-  remotes::Comparison& comparison;
-  const tasks::Retention& retention;
+  replication::Replication& replication;
+  replication::Comparison& comparison;
+  const upkeep::Retention& retention;
   jobs::Runner& runner;
   http::Client& internal;  // to agents, and to this node's own ports
   http::Client& external;

@@ -104,7 +104,7 @@ net::Task<http::BodyReader> read_blob(Job& job, Digest digest) {
         blob.permit, digest,
         {.from = content::ReadOptions::From::kStored, .consistency = content::Consistency::kStale});
     const auto ready = source ? co_await (*source)->verify() : std::unexpected(source.error());
-    if (ready) co_return remotes::reader_of(*std::move(source), job.pool);
+    if (ready) co_return replication::reader_of(*std::move(source), job.pool);
     if (ready.error().code == Code::kCancelled) co_return std::unexpected(ready.error());
     why = ready.error().detail;
   }

@@ -4,7 +4,7 @@
 #include "src/base/time_text.h"
 #include "src/net/scope.h"
 #include "src/node/backup/state.h"
-#include "src/node/work/run.h"
+#include "src/node/jobs/run.h"
 
 namespace kraken::backup {
 namespace {

@@ -15,21 +15,21 @@ namespace {
 /// Fails if the cluster still lacks a platform or a blob of the image.
 net::Task<> complete_image(Job& job, std::string pin) {
   metadata::Client& client = job.metadata;
-  KR_CO_TRY(const auto name, tasks::ImageName::parse(pin));
-  KR_CO_TRY(const auto root, co_await tasks::resolve_image(client, name));
+  KR_CO_TRY(const auto name, upkeep::ImageName::parse(pin));
+  KR_CO_TRY(const auto root, co_await upkeep::resolve_image(client, name));
   if (!root) co_return co_await job.note(fmt::format("{} is pinned, but the cluster has no such image", pin));
   const metadata::state::GetReferrersCached query{name.repository, *root};
   KR_CO_TRY(const auto known, co_await ask(client, client.shards().of(name.repository), query, metadata::Read::kLocal));
   if (!known.is_cached) {
     KR_CO_CHECK(co_await catalog::parts_of(job.cluster.catalog, name.repository, *root));
     // Some upstreams never list signatures, and that must not make every backup partial.
-    const auto imported = co_await tasks::import_pinned(job.cluster.catalog, name.repository, *root);
+    const auto imported = co_await upkeep::import_pinned(job.cluster.catalog, name.repository, *root);
     if (!imported && imported.error().code == Code::kCancelled) co_return imported;
     if (!imported)
       KR_CO_CHECK(co_await job.note(
           fmt::format("{} is saved with only the signatures that the cluster has: {}", pin, imported.error().detail)));
   }
-  co_return co_await tasks::fetch_pinned(job.cluster.catalog, name.repository, *root);
+  co_return co_await upkeep::fetch_pinned(job.cluster.catalog, name.repository, *root);
 }
 
 net::Task<> complete_or_list(Job& job, std::string pin, std::vector<std::string>& incomplete) {
@@ -62,7 +62,7 @@ net::Task<Part> without_unpinned(Job& job, Part part, std::set<std::string> pins
 void PinnedImages::add(const Records& records) {
   for (const ManifestRecord& one : records.manifests) {
     if (one.deleted) continue;
-    const bool is_pinned = pins_.contains(tasks::ImageName{one.repository, std::nullopt, one.digest}.str());
+    const bool is_pinned = pins_.contains(upkeep::ImageName{one.repository, std::nullopt, one.digest}.str());
     if (!is_pinned && !has(one.repository, one.digest) && !has(one.repository, one.subject)) continue;
     manifests_.emplace(one.repository, one.digest);
     if (!Manifest::is_index_type(one.media_type)) continue;
@@ -87,7 +87,7 @@ net::Task<std::vector<std::string>> complete_pins(Job& job) {
   std::vector<std::string> incomplete;
   if (!job.cluster.catalog.has_backends()) co_return incomplete;
   job.progress = {.phase = "completing pinned images"};
-  KR_CO_TRY(const auto pins, co_await tasks::list_pins(job.metadata));
+  KR_CO_TRY(const auto pins, co_await upkeep::list_pins(job.metadata));
   std::vector<std::string> names(pins.begin(), pins.end());
   KR_CO_CHECK(co_await for_each_item(names, kBlobsAtOnce,
                                      [&](const std::string& pin) { return complete_or_list(job, pin, incomplete); }));
@@ -97,10 +97,10 @@ net::Task<std::vector<std::string>> complete_pins(Job& job) {
 
 net::Task<Parts> export_with_pins(Job& job, Parts parts) {
   const metadata::Shards& shards = job.metadata.shards();
-  KR_CO_TRY(const auto pins, co_await tasks::list_pins(job.metadata));
+  KR_CO_TRY(const auto pins, co_await upkeep::list_pins(job.metadata));
   std::set<metadata::ShardId> with_pins;
   for (const std::string& pin : pins) {
-    KR_CO_TRY(const auto name, tasks::ImageName::parse(pin));
+    KR_CO_TRY(const auto name, upkeep::ImageName::parse(pin));
     with_pins.insert(shards.of(name.repository));
   }
   job.progress = {.phase = "reading shards"};

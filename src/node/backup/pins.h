@@ -11,7 +11,7 @@ namespace kraken::backup {
 /// that it fits them even if a pinned tag moves meanwhile. Threads: one at a time.
 class PinnedImages {
  public:
-  /// `pins` as tasks::list_pins has them.
+  /// `pins` as upkeep::list_pins has them.
   explicit PinnedImages(std::set<std::string> pins) : pins_(std::move(pins)) {}
 
   /// Adds the manifests that belong to a pin, as far as that is known yet. Pass all records until size() stays the

@@ -278,7 +278,7 @@ class Restore {
     }));
     for (const auto& [shard, repositories] : restored) {
       KR_CO_TRY(const auto plan, co_await job_.cluster.retention.plan(shard));
-      for (const tasks::Going& going : plan.going) {
+      for (const upkeep::Going& going : plan.going) {
         if (!repositories.contains(going.repository)) continue;
         const std::string image =
             going.repository.str() + (going.tag ? ":" + going.tag->tag.str() : "@" + going.manifest.str());

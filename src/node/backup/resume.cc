@@ -53,11 +53,11 @@ class Reconciliation {
 
   net::Task<> compare_remote(std::string name) {
     job_.progress = {.phase = "comparing with remote " + name};
-    for (std::optional<remotes::Place> place(std::in_place); place;) {
+    for (std::optional<replication::Place> place(std::in_place); place;) {
       KR_CO_TRY(auto page, co_await job_.cluster.comparison.next(name, *place, writes_));
       const auto remote = job_.cluster.replication.remote(name);
       const bool has_versions = remote != nullptr && !remote->cluster().empty();
-      for (const remotes::Difference& one : page.differences) {
+      for (const replication::Difference& one : page.differences) {
         if (one.there.empty()) {
           ++missing;
           continue;
@@ -94,8 +94,8 @@ class Reconciliation {
   }
 
   /// Only a Kraken cluster can tell an old delete from a later push.
-  net::Task<> replicate_delete(remotes::Value value, std::uint64_t revision) {
-    const remotes::Replication& replication = job_.cluster.replication;
+  net::Task<> replicate_delete(replication::Value value, std::uint64_t revision) {
+    const replication::Replication& replication = job_.cluster.replication;
     for (const std::string& name : job_.cluster.catalog.remotes_of(
              {.repository = value.repository, .reference = value.reference(), .is_delete = true})) {
       const auto remote = replication.remote(name);

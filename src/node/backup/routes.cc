@@ -1,6 +1,6 @@
 // The admin port's /backup and /scrub routes (docs/reference/http-api.md).
 
-#include "src/node/work/routes.h"
+#include "src/node/jobs/routes.h"
 
 #include "src/api/admin.h"
 #include "src/api/binder.h"

@@ -8,7 +8,7 @@
 #include "src/node/backup/backend_survey.h"
 #include "src/node/backup/lease.h"
 #include "src/node/backup/operations.h"
-#include "src/node/work/scheduler.h"
+#include "src/node/jobs/scheduler.h"
 #include "storage/backend/backends.h"
 
 namespace kraken::backup {

@@ -13,7 +13,7 @@
 #include "src/node/backup/cluster.h"
 #include "src/node/backup/state.h"
 #include "src/node/metadata/settings_follower.h"
-#include "src/node/work/scheduler.h"
+#include "src/node/jobs/scheduler.h"
 
 namespace kraken::http {
 class Router;

@@ -1,1 +1,1 @@
-kraken_directory(DEPS kraken_src_node_peers kraken_src_node_work kraken_src_registry kraken_storage_backend kraken_storage_blob)
+kraken_directory(DEPS kraken_src_node_peers kraken_src_node_jobs kraken_src_registry kraken_storage_backend kraken_storage_blob)

@@ -3,9 +3,9 @@
 
 #include "src/api/messages/fleet.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 /// kInvalidArgument for a state or an order that does not exist. REQUIRES: the fleet is settled.
 Result<AgentList> list_agents(Fleet fleet, const AgentQuery& query);
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -6,9 +6,9 @@
 #include "src/net/workers.h"
 #include "storage/blob/store.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 /// The references outlive the worker.
 net::Worker watch_blob_disk(const blob::Store& store, net::FilePool& pool, group::Node& groups);
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -12,7 +12,7 @@
 #include "src/node/health/zone_risks.h"
 #include "src/node/replication/waiting.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 namespace {
 
 /// A leader is believed when it says so itself; else what its followers say stands, since its node may be the one that
@@ -31,7 +31,7 @@ void merge_view(ShardStatus& shard, const ShardView& view) {
   }
   shard.term = std::max(shard.term, view.term);
   shard.commit = std::max(shard.commit, view.commit);
-}
+}  // namespace kraken::health
 
 void merge_shards(ClusterStatus& status) {
   std::map<std::uint64_t, ShardStatus> shards;
@@ -92,7 +92,7 @@ void add_up(RemoteStatus& sum, const RemoteStatus& one) {
   if (!one.why.empty()) sum.why = one.why;
   std::ranges::copy(one.oldest, std::back_inserter(sum.oldest));
   std::ranges::sort(sum.oldest, std::greater(), &LateValue::age_s);
-  sum.oldest.resize(std::min(sum.oldest.size(), remotes::kLateShown));
+  sum.oldest.resize(std::min(sum.oldest.size(), replication::kLateShown));
 }
 
 void add_up(ClusterStatus& status, const NodeStatus& node) {

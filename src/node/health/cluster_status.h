@@ -4,10 +4,10 @@
 
 #include "src/api/messages/status.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 /// Without what the asked node alone knows: `asked`, `backup` and `rollout`.
 ClusterStatus cluster_status(std::vector<NodeStatus> nodes, std::size_t nodes_in_ring, std::size_t max_replica,
                              WallTime now);
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -11,26 +11,26 @@
 #include "src/node/health/peer_watch.h"
 #include "src/node/metadata/client.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 namespace {
 
-net::Task<Events> latest_events(bool of_this_node, const StatusDeps& deps, api::Limit request) {
+net::Task<admin::Events> latest_events(bool of_this_node, const StatusDeps& deps, api::Limit request) {
   if (request.limit == 0) co_return fail(Code::kInvalidArgument, "limit must be a positive number");
-  peers::Responses<Events> answers;
-  Events& own = answers.values.emplace_back();
+  peers::Responses<admin::Events> answers;
+  admin::Events& own = answers.values.emplace_back();
   for (const events::Event& event : events::recent())
     own.events.push_back({to_rfc3339(event.time), deps.self, event.code, event.subject, event.text});
   if (!of_this_node) {
     KR_CO_TRY(answers, co_await deps.nodes->call_all(api::kStatus.node_events(request), peers::ready(own)));
   }
-  std::multimap<std::pair<std::string, std::string>, NodeEvent> by_time;
-  for (const Events& node : answers.values)
-    for (const NodeEvent& event : node.events) by_time.emplace(std::pair(event.time, event.node), event);
+  std::multimap<std::pair<std::string, std::string>, admin::NodeEvent> by_time;
+  for (const admin::Events& node : answers.values)
+    for (const admin::NodeEvent& event : node.events) by_time.emplace(std::pair(event.time, event.node), event);
   while (by_time.size() > request.limit) by_time.erase(by_time.begin());
-  Events all{.unanswered = answers.unanswered()};
+  admin::Events all{.unanswered = answers.unanswered()};
   for (auto& [time, event] : by_time) all.events.push_back(std::move(event));
   co_return all;
-}
+}  // namespace kraken::health
 
 net::Task<void> commit_and_read(const StatusDeps& deps) {
   if (const std::string why = deps.condition().not_ready.text; !why.empty())

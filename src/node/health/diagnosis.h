@@ -4,8 +4,8 @@
 
 #include "src/node/health/status.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 void add_diagnosis_routes(http::Router& router, const StatusDeps& deps);
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -10,7 +10,7 @@
 #include "src/node/metadata/client.h"
 #include "storage/blob/store.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 namespace {
 
 constexpr double kSlowSyncSeconds = 0.5;
@@ -26,7 +26,7 @@ std::uint64_t metadata_bytes(const std::filesystem::path& directory) {
       bytes += static_cast<std::uint64_t>(entry.st_size);
   }
   return bytes;
-}
+}  // namespace kraken::health
 
 }  // namespace
 

@@ -7,7 +7,7 @@
 #include "src/base/metric_values.h"
 #include "src/node/health/status.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 /// All syncs of the Raft log since the process started.
 metrics::Distribution log_syncs();
@@ -31,4 +31,4 @@ class DiskWatch {
   std::map<std::string, std::uint64_t> used_bytes_;
 };
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -2,7 +2,7 @@
 
 #include "src/node/health/node_status.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 void add_monitor(net::WorkerScope& scope, const StatusDeps& deps) {
   constexpr Duration kCheckInterval = std::chrono::seconds(5);
@@ -26,6 +26,6 @@ void add_monitor(net::WorkerScope& scope, const StatusDeps& deps) {
   add({.name = "monitor.problems",
        .step = net::blocking_step(*deps.pool, [&deps] { measure(deps); }),
        .every = kCheckInterval});
-}
+}  // namespace kraken::health
 
 }  // namespace kraken::admin

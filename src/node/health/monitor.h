@@ -8,7 +8,7 @@
 #include "src/node/health/problem_history.h"
 #include "src/node/health/task_watch.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 struct Monitor {
   PeerWatch peers;
@@ -21,4 +21,4 @@ struct Monitor {
 /// Adds the workers that update `deps.monitor`. `deps` must last until the scope has stopped.
 void add_monitor(net::WorkerScope& scope, const StatusDeps& deps);
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

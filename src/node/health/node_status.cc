@@ -24,7 +24,7 @@
 #include "storage/backend/backends.h"
 #include "storage/blob/store.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 namespace {
 
 constexpr Duration kCutFor = std::chrono::seconds(2);
@@ -33,7 +33,7 @@ constexpr Duration kCutFor = std::chrono::seconds(2);
 std::optional<std::uint64_t> milliseconds(Duration duration) {
   if (duration == Duration::max()) return std::nullopt;
   return std::max(duration, Duration::zero()) / std::chrono::milliseconds(1);
-}
+}  // namespace kraken::health
 
 DiskStatus disk_status(const vitals::Disk& disk, const DiskWatch& watch) {
   DiskStatus out{.path = disk.path,
@@ -140,10 +140,10 @@ void add_condition(NodeStatus& node, const Condition& condition) {
   node.open = condition.is_open;
 }
 
-void add_remotes(NodeStatus& node, const remotes::Replication& replication) {
-  for (const remotes::RemoteState& state : replication.states()) {
+void add_remotes(NodeStatus& node, const replication::Replication& replication) {
+  for (const replication::RemoteState& state : replication.states()) {
     RemoteStatus& remote = node.remotes.emplace_back(RemoteStatus{state.name, state.why, state.waiting});
-    for (const remotes::Late& late : state.oldest)
+    for (const replication::Late& late : state.oldest)
       remote.oldest.push_back({late.name, late.error, in_seconds(late.age)});
     if (!remote.oldest.empty()) remote.lag_s = remote.oldest.front().age_s;
   }

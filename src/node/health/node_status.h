@@ -3,7 +3,7 @@
 
 #include "src/api/messages/status.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 struct StatusDeps;
 
@@ -14,4 +14,4 @@ RingStatus ring_status(const StatusDeps& deps);
 /// Sets the gauges that say how this node is. Called before each scrape.
 void measure(const StatusDeps& deps);
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

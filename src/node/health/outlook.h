@@ -3,7 +3,7 @@
 
 #include "src/api/messages/status.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 /// From the nodes, shards and repair of `status`. `max_replica`: on how many disks each blob is.
 NextNode next_node(const ClusterStatus& status, std::size_t max_replica);
@@ -23,4 +23,4 @@ std::string promise(std::size_t nodes, std::size_t max_replica);
 /// What it survives now; `next` as above.
 std::string promise(std::size_t nodes, std::size_t max_replica, const NextNode& next);
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

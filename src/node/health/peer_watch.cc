@@ -10,7 +10,7 @@
 #include "src/net/dial.h"
 #include "src/net/parallel.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 namespace {
 
 using SettingsByNode = std::map<std::string, std::map<std::string, std::string>>;
@@ -22,7 +22,7 @@ constexpr double kSkewSecondsMax = 30;
 struct PeerProbe {
   ClosedPorts failed;
   bool accepts_any = false;
-  std::optional<PeerSummary> summary;
+  std::optional<admin::PeerSummary> summary;
   double clock_offset = 0;
 };
 
@@ -39,7 +39,7 @@ net::Task<void> probe_port(std::string host, std::uint16_t port, PeerProbe& prob
     probe.failed.error = colon == std::string::npos ? detail : detail.substr(colon + 2);
   }
   co_return Result<>();
-}
+}  // namespace kraken::health
 
 net::Task<void> fetch_summary(const StatusDeps& deps, std::string label, std::string agents, PeerProbe& probe) {
   auto request = deps.nodes->call(std::move(label), api::kStatus.peer({agents}));

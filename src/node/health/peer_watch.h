@@ -7,10 +7,10 @@
 
 #include "src/node/health/status.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 /// The body of GET /status/peer?agents=ADDRESS,..., which check() requests from the other nodes.
-PeerSummary peer_summary(const StatusDeps& deps, const std::string& agents);
+admin::PeerSummary peer_summary(const StatusDeps& deps, const std::string& agents);
 
 class PeerWatch {
  public:
@@ -27,4 +27,4 @@ class PeerWatch {
   std::vector<Problem> problems_;
 };
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -4,7 +4,7 @@
 #include "src/base/human.h"
 #include "src/base/log.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 void ProblemHistory::update(std::vector<Problem>& current) {
   constexpr Duration kNotable = std::chrono::seconds(3);  // longer than an election
@@ -26,6 +26,6 @@ void ProblemHistory::update(std::vector<Problem>& current) {
                    fmt::format("{} ended after {}", key.first, human_duration(in_seconds(now - onset.first_seen))));
     log::info("problem.resolved", "code={} subject=\"{}\"", key.first, key.second);
   }
-}
+}  // namespace kraken::health
 
 }  // namespace kraken::admin

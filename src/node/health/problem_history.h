@@ -6,7 +6,7 @@
 
 #include "src/node/health/problems.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 class ProblemHistory {
  public:
@@ -23,4 +23,4 @@ class ProblemHistory {
   std::map<std::pair<std::string, std::string>, Onset> onsets_;  // by code and subject
 };
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

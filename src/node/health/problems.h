@@ -7,7 +7,7 @@
 
 #include "src/api/messages/status.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 /// A value of not_ready_code and takes_no_pushes_code.
 inline std::string disk_full_code(const std::string& store) { return store + "_disk_full"; }
@@ -24,4 +24,4 @@ std::vector<Problem> problems_of_node(const NodeStatus& node);
 /// Of a whole /status, each cause once, pages first.
 Problems problems_of(const ClusterStatus& status);
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

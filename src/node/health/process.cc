@@ -6,13 +6,13 @@
 #include "src/base/vitals.h"
 #include <ranges>
 
-namespace kraken::admin {
+namespace kraken::health {
 namespace {
 
 net::Task<void> answer(http::Exchange& exchange, Result<> state, std::string note = {}) {
   if (!state) return api::failure({Code::kUnavailable, state.error().detail + "\n"});
   return api::reply_text(exchange, note.empty() ? "OK\n" : "OK\n" + note + "\n");
-}
+}  // namespace kraken::health
 
 /// Without the series of tokens, and of teams whose names the caller may not list.
 std::string visible_series(const http::RequestHead& head, std::string page) {

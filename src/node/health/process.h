@@ -13,7 +13,7 @@ namespace kraken::http {
 class Router;
 }
 
-namespace kraken::admin {
+namespace kraken::health {
 
 struct Health {
   std::function<Result<>()> live;   // unset: an answer is proof enough
@@ -24,4 +24,4 @@ struct Health {
 
 void add_process_routes(http::Router& router, Health health);
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

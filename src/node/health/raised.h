@@ -6,7 +6,7 @@
 #include "src/base/problems.h"
 #include "src/net/failing_workers.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 /// The problems as the node with this label reports them.
 Problems reported_by(const std::string& label, const RaisedProblems& raised);
@@ -18,4 +18,4 @@ void derive_problem_fields(NodeStatus& node, const RaisedProblems& raised);
 void add_failing_workers(Problems& problems, const std::string& label, net::FailingWorkers& failing,
                          const std::vector<net::WorkerStatus>& workers);
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

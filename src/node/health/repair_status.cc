@@ -5,7 +5,7 @@
 #include "src/node/health/status.h"
 #include "src/node/upkeep/repair.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 namespace {
 
 HashingStatus hashing_status(const blobs::HashScrubber::Status& hashing) {
@@ -16,7 +16,7 @@ HashingStatus hashing_status(const blobs::HashScrubber::Status& hashing) {
           .files = hashing.files,
           .corrupt = hashing.corrupt,
           .unreadable = hashing.unreadable};
-}
+}  // namespace kraken::health
 
 ScrubStatus scrub_status(const blobs::ScrubberStatus& scrub) {
   return {scrub.running, scrub.rounds,  scrub.files,   scrub.orphans,
@@ -25,7 +25,7 @@ ScrubStatus scrub_status(const blobs::ScrubberStatus& scrub) {
 
 }  // namespace
 
-RepairWork work_of(const tasks::RepairStatus& status) {
+RepairWork work_of(const upkeep::RepairStatus& status) {
   return {status.epoch,
           status.copies_left,
           status.bytes_left,
@@ -36,7 +36,7 @@ RepairWork work_of(const tasks::RepairStatus& status) {
 }
 
 RepairStatus repair_status(const StatusDeps& deps) {
-  const tasks::RepairStatus status = deps.repair->status();
+  const upkeep::RepairStatus status = deps.repair->status();
   return {work_of(status),
           status.shards_led,
           status.shards_satisfied,

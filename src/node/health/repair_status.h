@@ -3,16 +3,16 @@
 
 #include "src/api/messages/status.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 struct RepairStatus;
 }
 
-namespace kraken::admin {
+namespace kraken::health {
 
 struct StatusDeps;
 
-RepairWork work_of(const tasks::RepairStatus& status);
+RepairWork work_of(const upkeep::RepairStatus& status);
 /// This node's share of the repair, and its last scrubs.
 RepairStatus repair_status(const StatusDeps& deps);
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

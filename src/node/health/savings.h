@@ -3,9 +3,9 @@
 
 #include "src/api/messages/status.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 /// REQUIRES: `last_hour` and `backends` are added up.
 Savings savings_of(const ClusterStatus& status);
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -58,13 +58,13 @@ class Workers;
 namespace kraken::peers {
 class Agents;
 }
-namespace kraken::remotes {
+namespace kraken::replication {
 class Replication;
 }
-namespace kraken::tasks {
+namespace kraken::upkeep {
 class Repair;
 class WriteBack;
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep
 namespace kraken::teams {
 class PullSecrets;
 }
@@ -74,7 +74,7 @@ class Inventory;
 class PeerIndex;
 }  // namespace kraken::tracker
 
-namespace kraken::admin {
+namespace kraken::health {
 
 struct Monitor;
 
@@ -122,12 +122,12 @@ struct StatusDeps {
   const http::ClientOutcomes* clients = nullptr;
   const blob::Store* files = nullptr;
   const blobs::Uploads* uploads = nullptr;
-  const tasks::Repair* repair = nullptr;
+  const upkeep::Repair* repair = nullptr;
   const blobs::Scrubber* scrubber = nullptr;
   const blobs::HashScrubber* hash_scrubber = nullptr;
   backend::Backends* backends = nullptr;              // null without backends
-  const tasks::WriteBack* write_back = nullptr;       // null without backends
-  const remotes::Replication* replication = nullptr;  // may be null
+  const upkeep::WriteBack* write_back = nullptr;       // null without backends
+  const replication::Replication* replication = nullptr;  // may be null
   const backup::Service* backup = nullptr;
   const teams::PullSecrets* pull_secrets = nullptr;
 
@@ -145,4 +145,4 @@ std::vector<AgentSeen> agents_seen(const StatusDeps& deps);
 
 void add_status_routes(http::Router& router, const StatusDeps& deps);
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -9,7 +9,7 @@
 #include "src/net/parallel.h"
 #include "src/node/peers/agents.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 namespace {
 
 constexpr std::size_t kAskedMax = 64;
@@ -30,7 +30,7 @@ SwarmHost host_of(std::string name, agent::SwarmSample sample) {
   });
   sample.torrents.resize(std::min(sample.torrents.size(), kTorrentsMax));
   return {std::move(name), std::move(sample.peer_id), std::move(sample.ip), std::move(sample.torrents)};
-}
+}  // namespace kraken::health
 
 }  // namespace
 

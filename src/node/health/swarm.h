@@ -7,11 +7,11 @@
 #include "http/exchange.h"
 #include "src/node/health/status.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 /// Each host is an agent's response to GET /x/swarm.
-net::Task<SwarmLook> look_everywhere(const StatusDeps& deps);
+net::Task<admin::SwarmLook> look_everywhere(const StatusDeps& deps);
 /// Only the agents that report to this node.
-net::Task<SwarmLook> look_here(const StatusDeps& deps);
+net::Task<admin::SwarmLook> look_here(const StatusDeps& deps);
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -4,7 +4,7 @@
 
 #include "src/base/human.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 namespace {
 
 constexpr std::size_t kSuspectsMax = 32;
@@ -13,7 +13,7 @@ constexpr double kBlockedSecondsMin = 20;  // an agent notices sooner that a res
 std::string failure_text(const Outcomes& outcomes, std::string_view what) {
   return fmt::format("{} of {} recent {} failed, including on {}; the commonest error is: {}", outcomes.failed,
                      outcomes.ok + outcomes.failed, what, fmt::join(outcomes.hosts, ", "), outcomes.commonest_error());
-}
+}  // namespace kraken::health
 
 }  // namespace
 

@@ -6,7 +6,7 @@
 #include "src/api/messages/admin.h"
 #include "src/core/agent_health.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 /// An agent that reports to this node (src/node/tracker/agents.h).
 struct AgentSeen {
@@ -29,6 +29,6 @@ Traffic assess_traffic(const std::string& label, const Traffic& own, const std::
 std::set<std::string> suspect_peers(const std::vector<AgentSeen>& agents);
 /// A problem if such a peer runs. Trackers also list peers that have stopped.
 std::optional<Problem> blocked_peers(const std::vector<AgentSeen>& agents,
-                                     const std::multimap<std::string, AgentPresence>& running);
+                                     const std::multimap<std::string, admin::AgentPresence>& running);
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -4,13 +4,13 @@
 #include "src/node/metadata/client.h"
 #include "src/node/upkeep/write_back.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 TaskWatch::TaskWatch() {
   using enum metadata::state::TaskKind;
   for (const auto kind : {kCopy, kWriteBackBlob, kWriteBackTag, kDeleteBackendTag, kReplicateTag, kNotify, kCollect})
     backlogs_.by_kind.try_emplace(std::string(metadata::state::name(kind)));
-}
+}  // namespace kraken::health
 
 net::Task<void> TaskWatch::check(const StatusDeps& deps) {
   TaskBacklogs found;

@@ -6,7 +6,7 @@
 
 #include "src/node/health/status.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 struct TaskBacklog {
   std::uint64_t waiting = 0;
@@ -35,4 +35,4 @@ class TaskWatch {
   TaskBacklogs backlogs_;
 };
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

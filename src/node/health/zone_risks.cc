@@ -7,7 +7,7 @@
 
 #include "src/core/zone.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 
 std::vector<std::string> zone_risks(const std::map<std::string, std::string>& zones,
                                     const std::vector<std::vector<std::string>>& voters, std::size_t copies) {
@@ -29,6 +29,6 @@ std::vector<std::string> zone_risks(const std::map<std::string, std::string>& zo
                                   fmt::join(labels, ", "), fmt::join(losses, " and ")));
   }
   return risks;
-}
+}  // namespace kraken::health
 
 }  // namespace kraken::admin

@@ -29,7 +29,7 @@ namespace teams {
 struct Block;
 struct CachedFrom;
 }  // namespace teams
-namespace tasks {
+namespace upkeep {
 struct StoredRetention;
 }
 }  // namespace kraken
@@ -176,7 +176,7 @@ inline constexpr SettingKind<teams::CachedFrom> kCachedFrom{
         "`REPOSITORY`: a JSON `CachedFrom` (`src/api/messages/teams.h`), its upstream and whether it is private there",
     .backup = kSaved,
     .ends = "30 days after the repository's last manifest, and no sooner than two undo periods"};
-inline constexpr SettingKind<tasks::StoredRetention> kRetentionRules{
+inline constexpr SettingKind<upkeep::StoredRetention> kRetentionRules{
     .prefix = "policy/retention/",
     .about = "`PATTERN`: a JSON `StoredRetention` (`src/api/messages/retention.h`)",
     .backup = kSaved,

@@ -8,7 +8,7 @@
 #include "src/node/migrations/pattern_admin.h"
 #include "src/node/migrations/raise.h"
 #include "src/node/migrations/walk.h"
-#include "src/node/work/leadership.h"
+#include "src/node/jobs/leadership.h"
 
 namespace kraken::migrations {
 namespace {

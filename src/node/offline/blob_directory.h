@@ -9,7 +9,7 @@
 #include "src/base/file.h"
 #include "src/core/digest.h"
 
-namespace kraken::offline_repair {
+namespace kraken::offline {
 
 namespace fs = std::filesystem;
 
@@ -52,4 +52,4 @@ class BlobDirectory {
   UniqueFd lock_;
 };
 
-}  // namespace kraken::offline_repair
+}  // namespace kraken::offline

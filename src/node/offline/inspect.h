@@ -11,7 +11,7 @@
 #include "src/base/error.h"
 #include "storage/kv/view.h"
 
-namespace kraken::admin {
+namespace kraken::offline {
 
 struct InspectRow {
   std::string key;        // decoded: "tag shard=7 library/app:v1"
@@ -86,4 +86,4 @@ std::string page_json(const InspectPage& page);
 std::string log_json(const std::vector<LogEntry>& entries);
 std::string vote_json(const Vote& vote);
 
-}  // namespace kraken::admin
+}  // namespace kraken::offline

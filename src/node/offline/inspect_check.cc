@@ -9,7 +9,7 @@
 #include "src/node/metadata/state/shards.h"
 #include "storage/blob/layout.h"
 
-namespace kraken::admin {
+namespace kraken::offline {
 namespace {
 
 namespace state = metadata::state;
@@ -122,6 +122,6 @@ Result<ShardCheck> check_shard(const kv::View& view, kv::ShardId shard, const st
     KR_TRY(store, blob::read_store_id(blobs));
   }
   return ReferenceChecker(view, shards, shard, blobs, store).run();
-}
+}  // namespace kraken::offline
 
 }  // namespace kraken::admin

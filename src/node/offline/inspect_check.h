@@ -7,7 +7,7 @@
 
 #include "storage/kv/view.h"
 
-namespace kraken::admin {
+namespace kraken::offline {
 
 struct ShardCheck {
   struct Problem {
@@ -25,4 +25,4 @@ struct ShardCheck {
 /// `blobs` is the node's blobs.path, or empty to skip the files.
 Result<ShardCheck> check_shard(const kv::View& view, kv::ShardId shard, const std::filesystem::path& blobs);
 
-}  // namespace kraken::admin
+}  // namespace kraken::offline

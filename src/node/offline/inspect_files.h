@@ -5,7 +5,7 @@
 
 #include "src/node/offline/inspect_check.h"
 
-namespace kraken::admin {
+namespace kraken::offline {
 
 struct FileQuery {
   std::uint16_t from = 0;  // the first 16 bits of a digest
@@ -23,4 +23,4 @@ struct FileCheck {
 /// Stops at the end of a directory once it has run for a few seconds or has found many problems.
 Result<FileCheck> check_files(const kv::View& view, const std::filesystem::path& blobs, const FileQuery& query);
 
-}  // namespace kraken::admin
+}  // namespace kraken::offline

@@ -12,7 +12,7 @@
 #include "src/node/metadata/state/describe.h"
 #include "storage/kv/keys.h"
 
-namespace kraken::admin {
+namespace kraken::offline {
 namespace {
 
 /// "origin1", or the number where the ring does not have it.
@@ -21,7 +21,7 @@ std::string name_of(const std::optional<group::SystemState>& system, raft::Repli
     if (const auto* row = system->member(raft::member_of(replica)); row != nullptr) return row->label;
   }
   return fmt::format("replica {}/{}", raft::member_of(replica), raft::sequence_of(replica));
-}
+}  // namespace kraken::offline
 
 std::string names_of(const std::optional<group::SystemState>& system, const std::vector<raft::ReplicaId>& replicas) {
   std::string out;

@@ -8,7 +8,7 @@
 #include "src/node/offline/inspect.h"
 #include "src/node/metadata/state/describe.h"
 
-namespace kraken::admin {
+namespace kraken::offline {
 
 using metadata::state::Described;
 
@@ -16,4 +16,4 @@ using metadata::state::Described;
 std::optional<Described> describe_raft(std::string_view key, std::string_view value);
 std::optional<Described> describe_session(std::string_view key, std::string_view value);
 
-}  // namespace kraken::admin
+}  // namespace kraken::offline

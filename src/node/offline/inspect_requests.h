@@ -16,7 +16,7 @@ namespace kraken::http {
 class Router;
 }
 
-namespace kraken::admin {
+namespace kraken::offline {
 
 struct InspectedNode {
   kv::Store& store;
@@ -40,4 +40,4 @@ Result<std::string> write_checkpoint(kv::Store& store, const std::filesystem::pa
 /// The store and the pool outlive the server.
 void add_inspect_routes(http::Router& router, const InspectedNode& node, net::FilePool& pool);
 
-}  // namespace kraken::admin
+}  // namespace kraken::offline

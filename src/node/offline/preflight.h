@@ -17,7 +17,7 @@ class Loops;
 struct OwnAddressOptions;
 }  // namespace kraken::net
 
-namespace kraken::admin {
+namespace kraken::offline {
 
 /// Checks what the configuration needs besides itself: a token, users, issuers' keys, the audit log, certificates and
 /// secret files. A secret file that is missing or unreadable passes, because it may be mounted later. Blocks.
@@ -40,4 +40,4 @@ Result<> check_data(const config::NodeConfig& config);
 /// kDenied if the store is of another node, or has another number of shards. An empty `label` fits any.
 Result<> check_owner(const config::NodeConfig& config, const std::string& label, const kv::View& store);
 
-}  // namespace kraken::admin
+}  // namespace kraken::offline

@@ -8,7 +8,7 @@
 #include "storage/blob/layout.h"
 #include "storage/kv/rocksdb/open.h"
 
-namespace kraken::offline_repair {
+namespace kraken::offline {
 namespace {
 
 namespace state = metadata::state;
@@ -21,7 +21,7 @@ Result<Records::Rows> scan(const kv::View& view, kv::ShardId shard) {
     return true;
   }));
   return rows;
-}
+}  // namespace kraken::offline
 
 }  // namespace
 

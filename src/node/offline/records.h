@@ -9,7 +9,7 @@
 #include "src/node/offline/repair.h"
 #include "storage/kv/store.h"
 
-namespace kraken::offline_repair {
+namespace kraken::offline {
 
 class Records {
  public:
@@ -36,4 +36,4 @@ class Records {
   std::uint16_t shards_ = 128;
 };
 
-}  // namespace kraken::offline_repair
+}  // namespace kraken::offline

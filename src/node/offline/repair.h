@@ -10,7 +10,7 @@
 #include "src/core/digest.h"
 #include "src/core/ring/ring.h"
 
-namespace kraken::offline_repair {
+namespace kraken::offline {
 
 struct StoppedNode {
   std::string label;
@@ -22,7 +22,7 @@ Result<StoppedNode> parse_stopped_node(std::string_view text);
 
 struct Finding {
   enum class Kind : std::uint8_t {
-    kMissing,
+    health::kMissing,
     kWrongSize,
     kCorrupt,
     // A running node resolves the rest.
@@ -71,4 +71,4 @@ struct Report {
 Result<Report> run(const std::vector<StoppedNode>& nodes, const ring::Ring& ring, const Options& options,
                    Listener& listener);
 
-}  // namespace kraken::offline_repair
+}  // namespace kraken::offline

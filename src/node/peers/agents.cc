@@ -10,8 +10,8 @@
 namespace kraken::peers {
 namespace {
 
-using admin::Fleet;
-using admin::FleetAgent;
+using health::Fleet;
+using health::FleetAgent;
 
 net::Task<http::Answer> fetch_before(MonotonicTime deadline, net::Task<http::Answer> request) {
   constexpr Duration kAgentTimeout = std::chrono::seconds(5);
@@ -53,7 +53,7 @@ net::Task<Fleet> Agents::list(Broadcast broadcast) const {
   for (const Member& member : deps_.nodes.members())
     if (member.leaves) nodes.errors.erase(member.label);
   Fleet all =
-      Fleet::of(admin::settle(admin::records_of(nodes.values)), std::ranges::any_of(nodes.values, &Fleet::is_full));
+      Fleet::of(health::settle(health::records_of(nodes.values)), std::ranges::any_of(nodes.values, &Fleet::is_full));
   all.unanswered = nodes.unanswered();
   co_return all;
 }

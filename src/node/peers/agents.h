@@ -28,13 +28,13 @@ class Agents {
   struct Deps {
     const Nodes& nodes;
     http::Client& client;
-    std::function<admin::Fleet()> own;  // those that report to this node
+    std::function<health::Fleet()> own;  // those that report to this node
   };
 
   explicit Agents(Deps deps) : deps_(std::move(deps)) {}
 
-  /// Settled (admin::settle).
-  net::Task<admin::Fleet> list(Broadcast broadcast = {}) const;
+  /// Settled (health::settle).
+  net::Task<health::Fleet> list(Broadcast broadcast = {}) const;
 
   template <class T>
   net::Task<T> call(api::AgentAddress agent, api::Call<T> request) const {
@@ -43,7 +43,7 @@ class Agents {
 
   /// Returns the response of each agent. Those that are not reached within `timeout` fail.
   template <class T>
-  net::Task<std::vector<Result<T>>> call_each(std::vector<admin::FleetAgent> agents, api::Call<T> request,
+  net::Task<std::vector<Result<T>>> call_each(std::vector<health::FleetAgent> agents, api::Call<T> request,
                                               Duration timeout) const {
     KR_CO_TRY(auto answers, co_await fetch_each(std::move(agents), std::move(request), timeout));
     std::vector<Result<T>> responses;
@@ -57,13 +57,13 @@ class Agents {
   void add_route(http::Router& router) const;
 
  private:
-  net::Task<std::vector<Result<http::Answer>>> fetch_each(std::vector<admin::FleetAgent> agents, api::Request request,
+  net::Task<std::vector<Result<http::Answer>>> fetch_each(std::vector<health::FleetAgent> agents, api::Request request,
                                                           Duration timeout) const;
 
   const Deps deps_;
 };
 
 /// kConflict if the host of that name has another name's certificate. Returns a warning if several hosts share it.
-Result<std::string> check_revocation(const admin::Fleet& fleet, const std::string& name);
+Result<std::string> check_revocation(const health::Fleet& fleet, const std::string& name);
 
 }  // namespace kraken::peers

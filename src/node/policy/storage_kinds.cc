@@ -109,9 +109,9 @@ class RetentionKind final : public Kind {
   std::string key(const Value& value) const override { return of(value).rule.repositories.front(); }
   std::string text(const Value& value) const override { return message_text(stored_form(value)); }
   Result<Value> read(std::string_view, const std::string& text) const override {
-    KR_TRY(const auto stored, parse_message<tasks::StoredRetention>(text));
+    KR_TRY(const auto stored, parse_message<upkeep::StoredRetention>(text));
     KR_CHECK(config::check_repository_pattern(stored.repositories));
-    for (const tasks::RetainedTags& one : stored.all_tags()) KR_CHECK(config::check_syntax(one.tags));
+    for (const upkeep::RetainedTags& one : stored.all_tags()) KR_CHECK(config::check_syntax(one.tags));
     return Retention{stored.rule(), stored.by, stored.at};
   }
   std::string show(const Value& value) const override {
@@ -143,8 +143,8 @@ class RetentionKind final : public Kind {
 
  private:
   static const Retention& of(const Value& value) { return std::get<Retention>(value); }
-  static tasks::StoredRetention stored_form(const Value& value) {
-    return tasks::StoredRetention::of(of(value).rule, of(value).by, of(value).at);
+  static upkeep::StoredRetention stored_form(const Value& value) {
+    return upkeep::StoredRetention::of(of(value).rule, of(value).by, of(value).at);
   }
 };
 

@@ -19,8 +19,8 @@ net::Task<peers::Responses<T>> call_everybody(const peers::Nodes& nodes, api::Ca
 
 NodeAgents Fleet::local_agents() const {
   NodeAgents own{.just_started = uptime() < kHeartbeat};
-  for (const admin::FleetAgent& agent : admin::settle(agents_.records()))
-    if (agent.state != admin::agent_state::kStopped)
+  for (const health::FleetAgent& agent : health::settle(agents_.records()))
+    if (agent.state != health::agent_state::kStopped)
       (agent.is_absent() ? own.missing : own.agents)[agent.name].insert(agent.address);
   return own;
 }

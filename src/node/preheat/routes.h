@@ -10,7 +10,7 @@
 #include "src/node/peers/agents.h"
 #include "src/node/preheat/fetch.h"
 #include "src/node/tracker/agents.h"
-#include "src/node/work/routes.h"
+#include "src/node/jobs/routes.h"
 #include "src/registry/oci/registry.h"
 
 namespace kraken::preheat {

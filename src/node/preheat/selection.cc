@@ -77,9 +77,9 @@ std::vector<std::string> missing_among(const Roster& roster, const std::vector<s
     const auto running = roster.agents.find(name);
     for (const std::string& address : addresses)
       if (running == roster.agents.end() || !running->second.contains(address))
-        titles.push_back(admin::AgentStatus{.name = name, .address = address}.title());
+        titles.push_back(health::AgentStatus{.name = name, .address = address}.title());
   }
-  return admin::shorten_missing(std::move(titles), kMissingBytesMax);
+  return health::shorten_missing(std::move(titles), kMissingBytesMax);
 }
 
 Result<Selection> select_agents(const Roster& roster, const std::vector<std::string>& selectors) {

@@ -7,7 +7,7 @@
 #include "src/net/parallel.h"
 #include "src/node/metadata/client_ask.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 namespace {
 
 constexpr std::uint32_t kPage = 100;
@@ -147,4 +147,4 @@ net::Task<std::optional<Difference>> Comparison::compare(std::string remote, Can
       .value = value.str(), .here = value.manifest->str(), .there = there ? there->str() : std::string()};
 }
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

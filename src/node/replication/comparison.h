@@ -8,9 +8,9 @@
 
 #include "src/net/loop.h"
 #include "src/node/replication/replication.h"
-#include "src/node/work/run.h"
+#include "src/node/jobs/run.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 struct Difference {
   std::string value;  // "library/app:v1"
@@ -63,4 +63,4 @@ class Comparison {
   net::Loop& loop_;
 };
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -5,7 +5,7 @@
 
 #include "src/base/problems.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 class Conflicts {
  public:
@@ -15,4 +15,4 @@ class Conflicts {
   ProblemReporter problems_{ProblemCode::kConflict};
 };
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -8,7 +8,7 @@
 #include "src/node/catalog/lookup.h"
 #include "src/node/catalog/replicated.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 namespace {
 
 std::unexpected<Error> ours(Error error) {
@@ -157,4 +157,4 @@ net::Task<std::vector<Value>> Content::attached(Repository repository, Digest su
   co_return all;
 }
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

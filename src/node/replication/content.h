@@ -14,7 +14,7 @@
 #include "src/node/replication/target.h"
 #include "src/registry/content/store.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 /// Reads the rest of `source`, with files on `files`. Its errors are kPending too.
 http::BodyReader reader_of(content::SourcePtr source, net::FilePool& files);
@@ -54,4 +54,4 @@ class Content {
   net::FilePool& files_;
 };
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -8,7 +8,7 @@
 #include "storage/backend/http_service.h"
 #include "storage/backend/tls_clients.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 namespace {
 
 metrics::Counter* count_of(const Endpoint& endpoint, const char* result) {
@@ -66,4 +66,4 @@ Duration EndpointClient::failed(const Error& error) {
   return failures_ < endpoint_->settings.threshold ? retry_ : endpoint_->settings.backoff;
 }
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -10,7 +10,7 @@
 #include "src/node/replication/endpoints.h"
 #include "src/node/replication/event.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 /// So that its metrics are served before its first event.
 void add_counters(const Endpoint& endpoint);
@@ -39,4 +39,4 @@ class EndpointClient {
   std::uint32_t failures_ = 0;                 // in a row
 };
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -4,7 +4,7 @@
 
 #include "src/node/replication/endpoint_client.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 bool Endpoint::hears(Action action) const {
   return std::ranges::count(settings.ignored_actions, name(action)) == 0 && (action != Action::kPull || settings.pulls);
@@ -55,4 +55,4 @@ std::vector<std::string> Endpoints::of(const catalog::Change& change) const {
   return out;
 }
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

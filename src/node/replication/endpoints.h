@@ -13,7 +13,7 @@
 #include "src/node/policy/snapshot.h"
 #include "src/node/replication/event.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 struct Endpoint {
   config::NotifiedEndpoint settings;  // The name of a document's webhook is "DOCUMENT:NAME" here.
@@ -50,4 +50,4 @@ class Endpoints {
   bool wants_pulls_ = false;
 };
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -8,7 +8,7 @@
 #include "src/base/time_text.h"
 #include "src/net/dial.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 namespace {
 
 using json = nlohmann::ordered_json;
@@ -114,4 +114,4 @@ std::string envelope_of(std::span<const Event> events, const Sender& sender) {
   return json{{"events", std::move(told)}}.dump(-1, ' ', false, json::error_handler_t::replace);
 }
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

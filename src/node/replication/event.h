@@ -9,7 +9,7 @@
 #include "src/base/clock.h"
 #include "src/core/pull.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 inline constexpr std::string_view kEventsMediaType = "application/vnd.docker.distribution.events.v2+json";
 
@@ -44,4 +44,4 @@ RequestInfo decode_request(std::string_view target);
 /// The body of a request with these.
 std::string envelope_of(std::span<const Event> events, const Sender& sender);
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

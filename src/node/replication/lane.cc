@@ -6,7 +6,7 @@
 #include "src/base/log.h"
 #include "src/node/replication/registry_target.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 namespace {
 
 constexpr Duration kLaneWaitMax = std::chrono::minutes(1);
@@ -126,4 +126,4 @@ void Lane::works() {
   waiting_.set_trouble("");
 }
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

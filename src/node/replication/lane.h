@@ -12,7 +12,7 @@
 #include "src/node/replication/stock_target.h"
 #include "src/node/replication/waiting.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 class Lane {
  public:
@@ -63,4 +63,4 @@ class Lane {
   MonotonicTime until_{};       // nothing is sent before
 };
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -14,7 +14,7 @@
 #include "storage/backend/http_service.h"
 #include "storage/backend/text_download.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 namespace {
 
 constexpr std::size_t kBlobsAtOnce = 4;  // of one image
@@ -179,4 +179,4 @@ net::Task<void> MissingImages::take_blob(std::string remote, Repository reposito
   co_return stored;
 }
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -15,7 +15,7 @@
 #include "src/node/catalog/policy.h"
 #include "src/node/replication/replication.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 class MissingImages {
  public:
@@ -64,4 +64,4 @@ class MissingImages {
   net::WorkerScope scope_;  // last
 };
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

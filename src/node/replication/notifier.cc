@@ -9,7 +9,7 @@
 #include "src/node/metadata/pages.h"
 #include "src/node/replication/endpoint_client.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 namespace {
 
 using metadata::ShardId;
@@ -230,4 +230,4 @@ void Notifier::wake(ShardId shard) {
   if (!impl_->endpoints()->empty()) impl_->loop.post([impl = impl_, shard] { impl->mark_due(shard); });
 }
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -14,9 +14,9 @@
 #include "src/node/policy/latest.h"
 #include "src/node/replication/endpoints.h"
 #include "src/node/replication/event.h"
-#include "src/node/work/leadership.h"
+#include "src/node/jobs/leadership.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 class Notifier {
  public:
@@ -40,4 +40,4 @@ class Notifier {
   std::shared_ptr<Impl> impl_;
 };
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -6,7 +6,7 @@
 #include "src/base/rng.h"
 #include "src/node/replication/endpoint_client.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 struct PullEvents::Lane {
   EndpointClient client;
@@ -86,4 +86,4 @@ net::Task<bool> PullEvents::tell(Lane& lane) {
   co_return !lane.waiting.empty();
 }
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

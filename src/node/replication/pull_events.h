@@ -20,7 +20,7 @@
 #include "src/node/replication/endpoints.h"
 #include "src/node/replication/event.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 class PullEvents {
  public:
@@ -58,4 +58,4 @@ class PullEvents {
   net::WorkerScope scope_;                              // last
 };
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

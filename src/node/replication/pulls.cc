@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 Pulls::Pulls(Deps deps, net::Workers& workers, net::Loop& loop)
     : deps_(std::move(deps)),
@@ -64,4 +64,4 @@ net::Task<void> Pulls::pass_on() {
   co_return Result<>();
 }
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

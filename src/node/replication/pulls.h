@@ -11,13 +11,13 @@
 #include "src/node/upkeep/pull_record.h"
 #include "src/registry/oci/registry.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 class Pulls final : public registry::PullListener {
  public:
   struct Deps {
-    tasks::PullNotes& notes;
-    tasks::PullRecord& record;
+    upkeep::PullNotes& notes;
+    upkeep::PullRecord& record;
     PullEvents& events;
     metadata::Client& metadata;
     access::Gate* gate;                 // null without authentication
@@ -39,4 +39,4 @@ class Pulls final : public registry::PullListener {
   net::WorkerScope scope_;                  // last
 };
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

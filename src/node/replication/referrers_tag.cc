@@ -7,7 +7,7 @@
 #include "src/core/manifest.h"
 #include "storage/backend/http_service.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 namespace {
 
 std::string referrers_tag(const DigestName& subject) {
@@ -95,4 +95,4 @@ net::Task<void> ReferrersTags::update(Repository repository, DigestName name, st
   co_return co_await backend::discard_body(response);
 }
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -10,7 +10,7 @@
 #include "src/net/event.h"
 #include "src/node/replication/server.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 class ReferrersTags {
  public:
@@ -35,4 +35,4 @@ class ReferrersTags {
   net::Semaphore updating_{1, 1000};
 };
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

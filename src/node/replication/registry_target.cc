@@ -9,7 +9,7 @@
 #include "src/node/metadata/aliases.h"
 #include "storage/backend/http_service.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 namespace {
 
 constexpr std::size_t kPlatformsAtOnce = 4;
@@ -201,7 +201,7 @@ net::Task<void> RegistryTarget::send_tag(Value value, std::string media_type) {
 }
 
 net::Task<void> RegistryTarget::put(Value value, std::string media_type, std::optional<DigestName> sha512) {
-  const tasks::InFlight::Entry sending(in_flight_, *value.manifest);
+  const upkeep::InFlight::Entry sending(in_flight_, *value.manifest);
   KR_CO_TRY(const auto row, co_await content_.manifest(value.repository, *value.manifest));
   if (!row) co_return fail(Code::kPending, "{} was deleted during replication", value.str());
 
@@ -254,4 +254,4 @@ net::Task<void> RegistryTarget::remove(Value value) {
   co_return Result<>();
 }
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -11,7 +11,7 @@
 #include "src/node/replication/upload.h"
 #include "src/node/upkeep/in_flight.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 class RegistryTarget final : public Target {
  public:
@@ -55,8 +55,8 @@ class RegistryTarget final : public Target {
   ReferrersTags referrers_{server_};
   const Content& content_;
   Uploads uploads_;
-  tasks::InFlight in_flight_;
+  upkeep::InFlight in_flight_;
   bool has_met_ = false;
 };
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

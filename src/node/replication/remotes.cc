@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 Remote::Remote(const config::Remote& settings, std::string problem)
     : settings_(settings), problem_(std::move(problem)) {
@@ -57,4 +57,4 @@ std::vector<std::string> Remotes::of(const catalog::Change& change) const {
   return names;
 }
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -16,7 +16,7 @@ namespace re2 {
 class RE2;
 }
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 class Remote {
  public:
@@ -59,4 +59,4 @@ class Remotes {
   std::vector<std::shared_ptr<const Remote>> all_;
 };
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

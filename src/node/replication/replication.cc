@@ -7,7 +7,7 @@
 #include "src/node/metadata/pages.h"
 #include "storage/backend/factory.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 namespace {
 
 using metadata::state::TaskKind;
@@ -58,9 +58,9 @@ std::uint32_t Replication::running_max(const Lanes& lanes) const {
   return 1 + static_cast<std::uint32_t>(lanes.all.size()) * (options_.running_max + options_.queued_max);
 }
 
-void Replication::add_to(tasks::Executor& executor) {
-  executor.add(TaskKind::kReplicateTag, running_max(*lanes()), [this](tasks::Due due) { return run(std::move(due)); });
-  executor.add(TaskKind::kForgetVersion, 1, [this](tasks::Due due) { return forget(std::move(due)); });
+void Replication::add_to(upkeep::Executor& executor) {
+  executor.add(TaskKind::kReplicateTag, running_max(*lanes()), [this](upkeep::Due due) { return run(std::move(due)); });
+  executor.add(TaskKind::kForgetVersion, 1, [this](upkeep::Due due) { return forget(std::move(due)); });
   const std::scoped_lock lock(mutex_);
   executor_ = &executor;
 }
@@ -131,21 +131,21 @@ std::vector<RemoteState> Replication::states() const {
   return states;
 }
 
-net::Task<void> Replication::finish(const tasks::Due& due) const {
+net::Task<void> Replication::finish(const upkeep::Due& due) const {
   auto finished = co_await content_.metadata().tasks.finish(due.shard, due.task.key, due.task.row.revision);
   if (!finished && finished.error().code == Code::kNotFound) co_return Result<>();
   co_return finished;
 }
 
 /// Replicated time stands still in a quiet shard: who has just begun to lead moves it, to know how old a task is.
-net::Task<MonotonicTime> Replication::since(const tasks::Due& due) const {
+net::Task<MonotonicTime> Replication::since(const upkeep::Due& due) const {
   auto& metadata = content_.metadata();
   auto asking = monotonic_now() - due.led_since < kJustLeading ? metadata.tick(due.shard) : metadata.time(due.shard);
   KR_CO_TRY(const Duration time, co_await std::move(asking));
   co_return monotonic_now() - std::max(time - due.task.row.created, Duration::zero());
 }
 
-net::Task<std::optional<Value>> Replication::value_of(const tasks::Due& due, const Remote& remote) const {
+net::Task<std::optional<Value>> Replication::value_of(const upkeep::Due& due, const Remote& remote) const {
   const auto& row = due.task.row;
   Value value{.repository = row.repository, .tag = {}, .manifest = {}, .version = {}, .subject = {}};
   if (row.tag.str().empty()) {
@@ -172,7 +172,7 @@ net::Task<std::optional<Value>> Replication::value_of(const tasks::Due& due, con
   co_return value;
 }
 
-net::Task<bool> Replication::was_replaced(const tasks::Due& due) const {
+net::Task<bool> Replication::was_replaced(const upkeep::Due& due) const {
   const auto& row = due.task.row;
   if (row.tag.str().empty()) co_return false;
   // A replica that is behind sees an older tag, never a newer one.
@@ -204,7 +204,7 @@ net::Task<bool> Replication::may_go(Value value, const Remote& remote) const {
   co_return false;
 }
 
-net::Task<Replication::Again> Replication::run(tasks::Due due) {
+net::Task<Replication::Again> Replication::run(upkeep::Due due) {
   const auto& row = due.task.row;
   const std::shared_ptr<Lane> way = lane(row.target).value_or(nullptr);
   if (way == nullptr) {
@@ -235,7 +235,7 @@ net::Task<Replication::Again> Replication::run(tasks::Due due) {
   co_return again;
 }
 
-net::Task<Replication::Again> Replication::send(Lane& lane, tasks::Due due, std::string task) {
+net::Task<Replication::Again> Replication::send(Lane& lane, upkeep::Due due, std::string task) {
   if (const Duration rest = lane.rest(); rest > Duration::zero()) {
     KR_CO_TRY(const bool is_replaced, co_await was_replaced(due));
     if (!is_replaced) co_return std::max(rest, options_.soon);
@@ -250,7 +250,7 @@ net::Task<Replication::Again> Replication::send(Lane& lane, tasks::Due due, std:
   co_return std::nullopt;
 }
 
-net::Task<Replication::Again> Replication::forget(tasks::Due due) {
+net::Task<Replication::Again> Replication::forget(upkeep::Due due) {
   const auto& row = due.task.row;
   metadata::Client& client = content_.metadata();
   auto proposing = row.tag.str().empty()
@@ -262,4 +262,4 @@ net::Task<Replication::Again> Replication::forget(tasks::Due due) {
   co_return std::nullopt;
 }
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

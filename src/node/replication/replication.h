@@ -17,7 +17,7 @@
 #include "src/node/replication/remotes.h"
 #include "src/node/upkeep/executor.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 class Replication {
  public:
@@ -28,7 +28,7 @@ class Replication {
   Replication& operator=(const Replication&) = delete;
 
   /// Its kinds of tasks are run by this. REQUIRES: before the executor starts.
-  void add_to(tasks::Executor& executor);
+  void add_to(upkeep::Executor& executor);
   /// Of each remote. Any thread, as all below.
   std::vector<RemoteState> states() const;
   std::vector<std::string> names() const;
@@ -60,16 +60,16 @@ class Replication {
   std::shared_ptr<const Lanes> lanes() const;
   Result<std::shared_ptr<Lane>> open_lane(std::shared_ptr<const Remote> remote) const;
   std::uint32_t running_max(const Lanes& lanes) const;
-  net::Task<Again> run(tasks::Due due);
+  net::Task<Again> run(upkeep::Due due);
   /// `task`: as `waiting` knows it.
-  net::Task<Again> send(Lane& lane, tasks::Due due, std::string task);
-  net::Task<Again> forget(tasks::Due due);
+  net::Task<Again> send(Lane& lane, upkeep::Due due, std::string task);
+  net::Task<Again> forget(upkeep::Due due);
   /// None: nothing of this task is left to do.
-  net::Task<std::optional<Value>> value_of(const tasks::Due& due, const Remote& remote) const;
+  net::Task<std::optional<Value>> value_of(const upkeep::Due& due, const Remote& remote) const;
   /// The tag was pushed again: that push has a task of its own.
-  net::Task<bool> was_replaced(const tasks::Due& due) const;
-  net::Task<MonotonicTime> since(const tasks::Due& due) const;
-  net::Task<void> finish(const tasks::Due& due) const;
+  net::Task<bool> was_replaced(const upkeep::Due& due) const;
+  net::Task<MonotonicTime> since(const upkeep::Due& due) const;
+  net::Task<void> finish(const upkeep::Due& due) const;
 
   const Lane::Options options_;
   const Content content_;
@@ -77,7 +77,7 @@ class Replication {
   http::Client& client_;
   mutable std::mutex mutex_;  // guards the rest
   mutable std::shared_ptr<const Lanes> lanes_ = std::make_shared<const Lanes>();
-  tasks::Executor* executor_ = nullptr;
+  upkeep::Executor* executor_ = nullptr;
 };
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -3,7 +3,7 @@
 #include "src/api/admin.h"
 #include "src/api/binder.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 namespace {
 
 net::Task<void> replicate(jobs::Runner& runner, Comparison& comparison, http::Exchange& exchange,
@@ -22,4 +22,4 @@ void add_routes(http::Router& router, jobs::Runner& runner, Comparison& comparis
   serve(api::kUpkeep.replicate, std::bind_front(replicate, std::ref(runner)));
 }
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

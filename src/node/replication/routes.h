@@ -7,10 +7,10 @@
 // {"compared", "different"}, or {"error"}. Threads: handlers run on any loop. `comparison` outlives the server.
 
 #include "src/node/replication/comparison.h"
-#include "src/node/work/routes.h"
+#include "src/node/jobs/routes.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 void add_routes(http::Router& router, jobs::Runner& runner, Comparison& comparison);
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -2,7 +2,7 @@
 
 #include "storage/backend/http_service.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 http::ClientRequest request_of(http::Method method, std::string target) {
   http::ClientRequest request;
@@ -23,4 +23,4 @@ backend::UploadSession Server::upload_to(const Repository& repository) {
   return {send, options_.address, path(repository, "blobs/uploads/")};
 }
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -8,7 +8,7 @@
 #include "storage/backend/registry/registry.h"
 #include "storage/backend/registry/upload_session.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 class Server {
  public:
@@ -49,4 +49,4 @@ class Server {
 /// A request without a body.
 http::ClientRequest request_of(http::Method method, std::string target);
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

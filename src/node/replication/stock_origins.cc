@@ -7,7 +7,7 @@
 #include "storage/backend/egress_policy.h"
 #include "storage/backend/http_service.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 namespace {
 
 using namespace std::chrono_literals;
@@ -114,4 +114,4 @@ net::Task<void> StockOrigins::send_to(net::HostPort at, std::string name, Digest
   co_return Result<>();
 }
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -12,7 +12,7 @@
 #include "src/node/replication/content.h"
 #include "src/node/replication/server.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 /// A request to one of Uber Kraken's routes, without its host.
 http::ClientRequest to_stock(api::Request request);
@@ -40,4 +40,4 @@ class StockOrigins {
   metrics::Counter& bytes_;
 };
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

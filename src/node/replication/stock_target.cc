@@ -5,7 +5,7 @@
 #include "src/api/uber.h"
 #include "src/net/parallel.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 namespace {
 
 constexpr std::size_t kSentBlobsAtOnce = 4;
@@ -89,4 +89,4 @@ net::Task<bool> StockTarget::send_blob(std::string name, Digest digest, net::Hos
   co_return true;
 }
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

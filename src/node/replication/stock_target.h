@@ -9,7 +9,7 @@
 #include "src/node/replication/server.h"
 #include "src/node/replication/stock_origins.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 class StockTarget final : public Target {
  public:
@@ -34,4 +34,4 @@ class StockTarget final : public Target {
   StockOrigins origins_;
 };
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -15,7 +15,7 @@
 #include "src/net/task.h"
 #include "storage/backend/backend.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 /// A tag with what it names, or a manifest without a tag.
 struct Value {
@@ -49,4 +49,4 @@ class Target {
                                                              std::uint64_t offset) = 0;
 };
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

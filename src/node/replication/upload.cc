@@ -6,7 +6,7 @@
 #include "src/net/deadline.h"
 #include "storage/backend/http_service.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 namespace {
 
 constexpr std::uint64_t kChunkBytes = 64 << 20;
@@ -165,4 +165,4 @@ net::Task<void> Uploads::send_chunk(Session& session, Digest digest, std::uint64
   co_return Result<>();
 }
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

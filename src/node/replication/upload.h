@@ -13,7 +13,7 @@
 #include "src/node/replication/remotes.h"
 #include "src/node/replication/server.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 class Uploads {
  public:
@@ -56,4 +56,4 @@ class Uploads {
   std::map<Digest, Repository> sent_;  // where the registry has it: from there it mounts; at most kSentMax
 };
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace kraken::remotes {
+namespace kraken::replication {
 namespace {
 
 constexpr std::size_t kEntriesMax = 100'000;
@@ -82,4 +82,4 @@ RemoteState Waiting::state() {
   return state;
 }
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

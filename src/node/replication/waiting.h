@@ -11,7 +11,7 @@
 #include "src/base/error.h"
 #include "src/base/metrics.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 
 /// A value that is not there yet.
 struct Late {
@@ -65,4 +65,4 @@ class Waiting {
   std::string trouble_;
 };
 
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

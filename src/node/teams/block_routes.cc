@@ -79,15 +79,15 @@ net::Task<Applied> unblock(Context& context, api::Teams::Block request) {
 
 /// A POST also asks the agents that are out of date for an early heartbeat.
 net::Task<Blocks> list_blocks(Context& context, const RequestHead& head) {
-  KR_CO_TRY(admin::Fleet fleet, co_await context.agents.list());
+  KR_CO_TRY(health::Fleet fleet, co_await context.agents.list());
   Blocks all{.blocks = context.service.blocks(), .agents = fleet.agents.size(), .unanswered = fleet.unanswered};
-  const auto has_confirmed = [policy = context.service.agent_policy()](const admin::FleetAgent& agent) {
+  const auto has_confirmed = [policy = context.service.agent_policy()](const health::FleetAgent& agent) {
     return agent.policy == policy->version;
   };
   std::erase_if(fleet.agents, has_confirmed);
   std::erase_if(fleet.absent, has_confirmed);
   all.missing = fleet.missing();
-  for (const admin::FleetAgent& agent : fleet.agents) all.unconfirmed.push_back(agent.title());
+  for (const health::FleetAgent& agent : fleet.agents) all.unconfirmed.push_back(agent.title());
   if (head.method == http::Method::kPost)
     KR_CO_CHECK(co_await context.agents.call_each(std::move(fleet.agents), api::kAgentApi.heartbeat(),
                                                   std::chrono::seconds(5)));

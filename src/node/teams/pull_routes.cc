@@ -67,9 +67,9 @@ net::Task<std::vector<Fetch>> fetches_of(Context& context, Repository repository
   co_return fetches;
 }
 
-net::Task<> ask_agents(Context& context, const http::RequestHead& head, std::vector<admin::FleetAgent> agents,
+net::Task<> ask_agents(Context& context, const http::RequestHead& head, std::vector<health::FleetAgent> agents,
                        std::string prefix, api::PulledBlobs blobs, admin::Pulls& out) {
-  std::erase_if(agents, [&](const admin::FleetAgent& agent) { return !agent.name.starts_with(prefix); });
+  std::erase_if(agents, [&](const health::FleetAgent& agent) { return !agent.name.starts_with(prefix); });
   out.agents = agents.size();
   out.asked = std::min(agents.size(), kAgentsAskedMax);
   agents.resize(out.asked);
@@ -93,7 +93,7 @@ net::Task<admin::Pulls> pulls_of_blobs(Context& context, const http::RequestHead
   KR_CO_CHECK(http::check_admin(head, "**"));
   if (request.blobs.empty() || request.blobs.find_first_not_of("0123456789abcdef,") != std::string::npos)
     co_return fail(Code::kInvalidArgument, "specify image, or blobs as comma-separated hexadecimal digest prefixes");
-  KR_CO_TRY(admin::Fleet fleet, co_await context.agents.list());
+  KR_CO_TRY(health::Fleet fleet, co_await context.agents.list());
   admin::Pulls out{.unanswered = fleet.unanswered};
   KR_CO_CHECK(co_await ask_agents(context, head, std::move(fleet.agents), request.agent, {request.blobs}, out));
   co_return out;

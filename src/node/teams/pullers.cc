@@ -41,9 +41,9 @@ net::Task<> add_recorded(Context& context, std::vector<Digest> manifests, std::f
   std::map<std::pair<std::string, Repository>, HostPull> latest;
   std::optional<WallTime> cut;
   for (auto next = manifests.begin(); next != manifests.end();) {
-    std::vector<net::Task<tasks::RecordedPulls>> reads;
+    std::vector<net::Task<upkeep::RecordedPulls>> reads;
     while (next != manifests.end() && reads.size() < kReadsAtOnce)
-      reads.push_back(tasks::recorded_pulls(context.metadata, *next++));
+      reads.push_back(upkeep::recorded_pulls(context.metadata, *next++));
     for (auto& read : co_await net::parallel(std::move(reads), kReadsAtOnce)) {
       KR_CO_TRY(auto recorded, std::move(read));
       cut = std::max(cut, recorded.cut);
@@ -62,7 +62,7 @@ net::Task<> add_recorded(Context& context, std::vector<Digest> manifests, std::f
   if (cut)
     found.incomplete.push_back(
         fmt::format("the record has reached its limit of {} pulls per shard, so some up to {} were dropped",
-                    tasks::kPullsPerShardMax, to_rfc3339(*cut)));
+                    upkeep::kPullsPerShardMax, to_rfc3339(*cut)));
   if (found.pulls.size() > kPullsListedMax) {
     found.incomplete.push_back(fmt::format("only the newest {} of {} are listed", kPullsListedMax, found.pulls.size()));
     found.pulls.resize(kPullsListedMax);
@@ -116,11 +116,11 @@ net::Task<Pullers> pullers_of(Context& context, std::vector<Digest> manifests,
   co_return found;
 }
 
-AgentFinder::AgentFinder(const std::vector<admin::FleetAgent>& agents) {
-  for (const admin::FleetAgent& agent : agents) by_address_.emplace(agent.address, &agent);
+AgentFinder::AgentFinder(const std::vector<health::FleetAgent>& agents) {
+  for (const health::FleetAgent& agent : agents) by_address_.emplace(agent.address, &agent);
 }
 
-const admin::FleetAgent* AgentFinder::of(const HostPull& pull) const {
+const health::FleetAgent* AgentFinder::of(const HostPull& pull) const {
   // An agent that does not send its name is known by its certificate, or only by its address.
   for (auto [next, end] = by_address_.equal_range(pull.address); next != end; ++next)
     if (pull.host.empty() || pull.host == next->second->name || pull.host == next->second->identity)
@@ -128,9 +128,9 @@ const admin::FleetAgent* AgentFinder::of(const HostPull& pull) const {
   return nullptr;
 }
 
-std::vector<admin::FleetAgent> AgentFinder::of(const std::vector<HostPull>& pulls) const {
-  std::vector<admin::FleetAgent> agents;
-  std::set<const admin::FleetAgent*> seen;
+std::vector<health::FleetAgent> AgentFinder::of(const std::vector<HostPull>& pulls) const {
+  std::vector<health::FleetAgent> agents;
+  std::set<const health::FleetAgent*> seen;
   for (const HostPull& pull : pulls)
     if (const auto* agent = of(pull); agent != nullptr && seen.insert(agent).second) agents.push_back(*agent);
   return agents;

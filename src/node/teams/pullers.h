@@ -17,7 +17,7 @@ net::Task<metadata::state::NamedManifest> named_image(Context& context, const ht
 struct Pullers {
   std::vector<HostPull> pulls = {};  // one per host and repository, newest first; without a state
   Names incomplete = {};
-  admin::Fleet fleet = {};  // all running agents
+  health::Fleet fleet = {};  // all running agents
 };
 /// Includes the pulls that nodes have not written yet. A node that is known to be silent is not waited for.
 net::Task<Pullers> pullers_of(Context& context, std::vector<Digest> manifests,
@@ -27,14 +27,14 @@ net::Task<Pullers> pullers_of(Context& context, std::vector<Digest> manifests,
 class AgentFinder {
  public:
   /// `agents` outlives it.
-  explicit AgentFinder(const std::vector<admin::FleetAgent>& agents);
+  explicit AgentFinder(const std::vector<health::FleetAgent>& agents);
   /// Null if there is none.
-  const admin::FleetAgent* of(const HostPull& pull) const;
+  const health::FleetAgent* of(const HostPull& pull) const;
   /// Each once, in the order of the pulls.
-  std::vector<admin::FleetAgent> of(const std::vector<HostPull>& pulls) const;
+  std::vector<health::FleetAgent> of(const std::vector<HostPull>& pulls) const;
 
  private:
-  std::multimap<std::string_view, const admin::FleetAgent*> by_address_;
+  std::multimap<std::string_view, const health::FleetAgent*> by_address_;
 };
 
 /// The answer to api::Teams::write_pulls.

@@ -26,8 +26,8 @@ Result<std::uint64_t> seconds_of(const std::string& text, const char* name) {
   return static_cast<std::uint64_t>(*period / std::chrono::seconds(1));
 }
 
-Result<tasks::StoredRetention> rule_of(const RequestHead& head, const api::Teams::Retention& request) {
-  tasks::StoredRetention rule{request.repositories, http::actor_of(head), system_clock().wall(), request.tags,
+Result<upkeep::StoredRetention> rule_of(const RequestHead& head, const api::Teams::Retention& request) {
+  upkeep::StoredRetention rule{request.repositories, http::actor_of(head), system_clock().wall(), request.tags,
                               request.newest};
   KR_TRY(rule.pushed_within_s, seconds_of(request.pushed_within, "pushed_within"));
   KR_TRY(rule.pulled_within_s, seconds_of(request.pulled_within, "pulled_within"));
@@ -67,7 +67,7 @@ net::Task<Applied> set_retention(Context& context, const RequestHead& head, api:
       !old && table.stored.size() >= most)
     co_return fail(Code::kTooLarge, "the cluster has {} retention rules; remove some", most);
   const auto is_same = [&rule](const std::string& text) {
-    const auto stored = parse_message<tasks::StoredRetention>(text);
+    const auto stored = parse_message<upkeep::StoredRetention>(text);
     return stored && stored->deletes_like(rule);
   };
   if (old && request.replace && !is_same(old->text)) KR_CO_CHECK(co_await begin_review(context, request.repositories));
@@ -83,14 +83,14 @@ net::Task<Applied> set_retention(Context& context, const RequestHead& head, api:
   co_return co_await await_nodes(context, row);
 }
 
-net::Task<tasks::StoredRetentions> list_retention(Context& context, const RequestHead& head) {
+net::Task<upkeep::StoredRetentions> list_retention(Context& context, const RequestHead& head) {
   KR_CO_TRY(const auto snapshot, co_await context.service.deps.policy.current({kRetentionRules.of()}));
-  tasks::StoredRetentions all;
+  upkeep::StoredRetentions all;
   for (const policy::EntryPtr& entry : snapshot->all<policy::Retention>()) {
     const auto& [rule, by, at] = entry->as<policy::Retention>();
     if (!http::check_admin(head, rule.repositories.front())) continue;
     if (entry->source.is_file && head.query("files") != "true") continue;
-    all.rules.emplace_back(tasks::StoredRetention::of(rule, by, at)).source = entry->source.str();
+    all.rules.emplace_back(upkeep::StoredRetention::of(rule, by, at)).source = entry->source.str();
   }
   co_return all;
 }

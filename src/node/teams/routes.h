@@ -18,7 +18,7 @@ struct Context {
   blobs::Service& blobs;
   catalog::ManifestReader read_manifest;
   catalog::Catalog& catalog;
-  tasks::PullRecord& pulls;
+  upkeep::PullRecord& pulls;
   std::function<bool(const std::string& label)> answers;  // whether a node has just been heard of
   metadata::Client& metadata = service.deps.metadata;
   UsageReporter reporter{service, nodes};

@@ -37,7 +37,7 @@ std::string key_of(const Usage& repository) {
   return fmt::format("{} {} {}", repository.name, repository.manifests, repository.stored_bytes);
 }
 
-void set_cached(Usage& repository, const tasks::RepositorySize& size) {
+void set_cached(Usage& repository, const upkeep::RepositorySize& size) {
   repository.cached_bytes_at_least = size.bytes - std::min(size.bytes, repository.stored_bytes);
   if (size.is_complete) repository.cached_bytes = repository.cached_bytes_at_least;
 }
@@ -63,10 +63,10 @@ void apply_limit(Usage& team, std::uint64_t limit, TeamBytes whole) {
   if (!room) team.refusal = room.error().detail;
 }
 
-using CountedSizes = std::vector<std::pair<Usage*, tasks::RepositorySize>>;
+using CountedSizes = std::vector<std::pair<Usage*, upkeep::RepositorySize>>;
 
 /// Adds nothing if the count fails or is late.
-net::Task<> count_before(MonotonicTime deadline, tasks::RepositorySizes& sizes, Usage& repository,
+net::Task<> count_before(MonotonicTime deadline, upkeep::RepositorySizes& sizes, Usage& repository,
                          CountedSizes& counted) {
   const Duration left = deadline - system_clock().monotonic();
   const auto name = Repository::parse(repository.name);
@@ -92,7 +92,7 @@ net::Task<> UsageReporter::count_untagged(Usage& repository, MonotonicTime deadl
   if (const auto known = untagged_.find(key, began)) {
     repository.untagged_bytes = *known;
   } else {
-    KR_CO_TRY(repository.untagged_bytes, co_await tasks::untagged_bytes(metadata, name, deadline));
+    KR_CO_TRY(repository.untagged_bytes, co_await upkeep::untagged_bytes(metadata, name, deadline));
     // Any user can ask, so a long scan is reused.
     if (const WallTime now = system_clock().wall(); now - began > std::chrono::milliseconds(500))
       untagged_.add(key, repository.untagged_bytes, now + 20 * (now - began), now);

@@ -26,9 +26,9 @@ class UsageReporter {
 
   Service& service_;
   const peers::Nodes& nodes_;
-  tasks::RepositorySizes sizes_{service_.deps.metadata};
+  upkeep::RepositorySizes sizes_{service_.deps.metadata};
   TtlCache<std::optional<std::uint64_t>> untagged_{CacheKind::kUntaggedSizes};
-  TtlCache<tasks::RepositorySize> cached_{CacheKind::kRepositorySizes};
+  TtlCache<upkeep::RepositorySize> cached_{CacheKind::kRepositorySizes};
 };
 
 }  // namespace kraken::teams

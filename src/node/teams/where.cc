@@ -178,7 +178,7 @@ class Search {
     // The agents of a node that does not answer may well be running.
     const std::string_view absent = pullers.fleet.unanswered.empty() ? "not running" : "no answer";
     for (HostPull& pull : pullers.pulls) {
-      const admin::FleetAgent* agent = finder.of(pull);
+      const health::FleetAgent* agent = finder.of(pull);
       pull.state = agent != nullptr ? states[agent->title()] : pull.host.empty() ? "no agent" : absent;
       if (agent != nullptr) pull.host = agent->name;
     }

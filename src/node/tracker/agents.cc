@@ -12,7 +12,7 @@
 namespace kraken::tracker {
 namespace {
 
-using admin::FleetAgent;
+using health::FleetAgent;
 
 constexpr std::size_t kAbsentAfterTrim = Agents::kMost - Agents::kMost / 20;
 
@@ -133,7 +133,7 @@ void Agents::hear_farewell(const Key& key, const api::Heartbeat& report, const s
   if (told.agent.last_pull_s) *told.agent.last_pull_s += static_cast<std::uint32_t>(in_seconds(now - told.at));
   told.agent.problem.clear();
   told.at = now;
-  add_absent(key, std::move(told), admin::agent_state::kStopped);
+  add_absent(key, std::move(told), health::agent_state::kStopped);
 }
 
 void Agents::count_pulled(const api::Heartbeat& report, MonotonicTime now) {
@@ -149,7 +149,7 @@ std::vector<FleetAgent> Agents::move_silent(MonotonicTime now) {
     }
     auto silent = present_.extract(entry++);
     moved.push_back(aged(silent.mapped().agent, now - silent.mapped().at));
-    add_absent(silent.key(), std::move(silent.mapped()), admin::agent_state::kMissing);
+    add_absent(silent.key(), std::move(silent.mapped()), health::agent_state::kMissing);
     ++revision_;
   }
   return moved;
@@ -165,7 +165,7 @@ void Agents::add_absent(const Key& key, Told told, std::string_view state) {
   std::vector<Table::iterator> all;
   for (auto entry = absent_.begin(); entry != absent_.end(); ++entry) all.push_back(entry);
   std::ranges::sort(all, {}, [](const Table::iterator& entry) {
-    return std::pair(entry->second.agent.state == admin::agent_state::kMissing, entry->second.at);
+    return std::pair(entry->second.agent.state == health::agent_state::kMissing, entry->second.at);
   });
   all.resize(all.size() - kAbsentAfterTrim);
   for (const Table::iterator& entry : all) absent_.erase(entry);

@@ -30,7 +30,7 @@ struct Memory {
     void fields(this auto& s, auto each) { KR_REQUIRED(age_s, totals) }
   };
   WallTime at{};  // all ages count from then
-  std::vector<admin::FleetAgent> agents{};
+  std::vector<health::FleetAgent> agents{};
   std::vector<Minute> minutes{};
   double counted_s = 0;  // for this long, `minutes` lacks nothing
   void fields(this auto& s, auto each) { KR_REQUIRED(at, agents, minutes, counted_s) }
@@ -45,7 +45,7 @@ class Agents {
   static constexpr std::size_t kProblemBytes = 500;  // what is beyond is cut off
 
   struct Running {
-    admin::FleetAgent agent;
+    health::FleetAgent agent;
     std::shared_ptr<const AgentHealth> health;  // null: it did not say
   };
   struct Hour {
@@ -62,8 +62,8 @@ class Agents {
 
   /// Those that this process has heard within kSilenceMax, by name and address.
   std::vector<Running> list() const;
-  /// Every agent that this node remembers. Other nodes may know better; see admin::settle.
-  std::vector<admin::FleetAgent> records() const;
+  /// Every agent that this node remembers. Other nodes may know better; see health::settle.
+  std::vector<health::FleetAgent> records() const;
   /// How many are neither missing nor stopped.
   std::size_t size() const;
   /// Whether missing or stopped agents may have been forgotten early, to keep within kMost.
@@ -72,9 +72,9 @@ class Agents {
   std::uint64_t revision() const;
 
   /// Forgets these, except those that were heard after `as_of`, and all that are older than kRemembered.
-  void forget(const std::vector<admin::FleetAgent>& outdated, MonotonicTime as_of);
+  void forget(const std::vector<health::FleetAgent>& outdated, MonotonicTime as_of);
   /// Marks those as missing that have been silent for kSilenceMax of this process's life, and returns them.
-  std::vector<admin::FleetAgent> mark_missing();
+  std::vector<health::FleetAgent> mark_missing();
 
   /// `counters` gives what this process has counted itself since its start.
   Hour last_hour(const std::function<PullTotals()>& counters);
@@ -85,7 +85,7 @@ class Agents {
 
  private:
   struct Told {
-    admin::FleetAgent agent{};
+    health::FleetAgent agent{};
     MonotonicTime at{};
     std::shared_ptr<const AgentHealth> health{};
     bool is_running = false;    // this process has heard it, and it is not absent
@@ -97,7 +97,7 @@ class Agents {
   // REQUIRES: the mutex is held.
   void hear_farewell(const Key& key, const api::Heartbeat& report, const std::string& self, MonotonicTime now);
   void count_pulled(const api::Heartbeat& report, MonotonicTime now);
-  std::vector<admin::FleetAgent> move_silent(MonotonicTime now);
+  std::vector<health::FleetAgent> move_silent(MonotonicTime now);
   void add_absent(const Key& key, Told told, std::string_view state);
 
   const Clock& clock_;

@@ -15,7 +15,7 @@ namespace kraken::tracker {
 namespace {
 
 using namespace std::chrono_literals;
-using admin::FleetAgent;
+using health::FleetAgent;
 
 constexpr Duration kReviewInterval = 10s;
 constexpr Duration kTotalsSavedWithin = 10s, kReportTimesSavedWithin = 5min;
@@ -66,7 +66,7 @@ void Inventory::add_workers(net::WorkerScope& scope) {
 void Inventory::add_route(http::Router& router) const {
   const api::Binder serve(router, std::cref(*this));
   serve(api::kStatus.agents_named,
-        [](const Inventory& inventory, const admin::AgentNames& names) { return inventory.records_named(names); });
+        [](const Inventory& inventory, const health::AgentNames& names) { return inventory.records_named(names); });
 }
 
 std::vector<FleetAgent> Inventory::records() const {
@@ -75,27 +75,27 @@ std::vector<FleetAgent> Inventory::records() const {
   return all;
 }
 
-admin::Fleet Inventory::own() const { return admin::Fleet::of(records(), deps_.agents.is_full()); }
+health::Fleet Inventory::own() const { return health::Fleet::of(records(), deps_.agents.is_full()); }
 
-admin::Fleet Inventory::records_named(const admin::AgentNames& question) const {
+health::Fleet Inventory::records_named(const health::AgentNames& question) const {
   std::vector<FleetAgent> named = records();
   std::erase_if(named, [&](const FleetAgent& agent) { return !question.names.contains(agent.name); });
-  return admin::Fleet::of(std::move(named), false);
+  return health::Fleet::of(std::move(named), false);
 }
 
-admin::AgentCounts Inventory::counts() const {
+health::AgentCounts Inventory::counts() const {
   std::vector<FleetAgent> all = records();
   {
     const std::scoped_lock lock(mutex_);
     // An agent says to all nodes that it stops. The next complete review shows whether it belongs to another.
     const double reviewed_s = in_seconds(system_clock().monotonic() - reviewed_at_);
     std::erase_if(all, [&](const FleetAgent& agent) {
-      return agent.state == admin::agent_state::kStopped && agent.version.empty() && agent.heard_s < reviewed_s;
+      return agent.state == health::agent_state::kStopped && agent.version.empty() && agent.heard_s < reviewed_s;
     });
     all.insert(all.end(), namesakes_.begin(), namesakes_.end());
   }
-  admin::AgentCounts counts;
-  for (const FleetAgent& agent : admin::settle(std::move(all)))
+  health::AgentCounts counts;
+  for (const FleetAgent& agent : health::settle(std::move(all)))
     if (agent.node == deps_.nodes.self()) ++counts[agent.state];
   return counts;
 }
@@ -104,19 +104,19 @@ admin::AgentCounts Inventory::counts() const {
 net::Task<> Inventory::review() {
   const MonotonicTime now = system_clock().monotonic();
   std::vector<FleetAgent> own = records();
-  admin::AgentNames question;
+  health::AgentNames question;
   for (const FleetAgent& agent : own) question.names.insert(agent.name);
-  peers::Responses<admin::Fleet> others;
+  peers::Responses<health::Fleet> others;
   if (!own.empty()) {
     KR_CO_TRY(others, co_await deps_.nodes.call_all(api::kStatus.agents_named({}, question),
-                                                    peers::ready(admin::Fleet()), {.with_leaving = true}));
+                                                    peers::ready(health::Fleet()), {.with_leaving = true}));
   }
 
   std::set<std::string> held, kept;
   for (const FleetAgent& agent : own) held.insert(agent.title());
-  std::vector<FleetAgent> all = admin::records_of(others.values), namesakes;
+  std::vector<FleetAgent> all = health::records_of(others.values), namesakes;
   all.insert(all.end(), own.begin(), own.end());
-  for (FleetAgent& agent : admin::settle(std::move(all))) {
+  for (FleetAgent& agent : health::settle(std::move(all))) {
     if (agent.node == deps_.nodes.self()) kept.insert(agent.title());
     if (!held.contains(agent.title())) namesakes.push_back(std::move(agent));
   }

@@ -30,10 +30,10 @@ class Inventory {
   void add_workers(net::WorkerScope& scope);
   void add_route(http::Router& router) const;
 
-  /// This node's part of the fleet, before admin::settle.
-  admin::Fleet own() const;
+  /// This node's part of the fleet, before health::settle.
+  health::Fleet own() const;
   /// By state. An agent that several nodes know counts on one of them, once they have compared their records.
-  admin::AgentCounts counts() const;
+  health::AgentCounts counts() const;
   Agents::Hour last_hour() const { return deps_.agents.last_hour(deps_.counters); }
 
   /// Forgets the agents of which other nodes know better, and marks the remaining silent ones as missing.
@@ -42,8 +42,8 @@ class Inventory {
   net::Task<> save(bool is_last);
 
  private:
-  std::vector<admin::FleetAgent> records() const;
-  admin::Fleet records_named(const admin::AgentNames& question) const;
+  std::vector<health::FleetAgent> records() const;
+  health::Fleet records_named(const health::AgentNames& question) const;
   net::Task<> save_if_due();
 
   const Deps deps_;
@@ -54,7 +54,7 @@ class Inventory {
     std::size_t agents = 0;
   } saved_{};
   mutable std::mutex mutex_;                  // guards the rest
-  std::vector<admin::FleetAgent> namesakes_;  // on other nodes, at other addresses
+  std::vector<health::FleetAgent> namesakes_;  // on other nodes, at other addresses
   MonotonicTime reviewed_at_ = system_clock().monotonic();
 };
 

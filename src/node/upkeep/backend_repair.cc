@@ -11,7 +11,7 @@
 #include "src/node/upkeep/write_back.h"
 #include "storage/backend/backends.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 constexpr std::size_t kRepairsAtOnce = 16;
@@ -197,4 +197,4 @@ net::Task<void> BackendRepair::compare_tags(bool dry_run) {
   }
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -11,14 +11,14 @@
 #include "src/node/catalog/catalog.h"
 #include "src/node/metadata/client.h"
 #include "src/node/metadata/image.h"
-#include "src/node/work/runner.h"
+#include "src/node/jobs/runner.h"
 
 namespace kraken::backend {
 class Backends;
 struct Place;
 }  // namespace kraken::backend
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 class BackendRepair {
  public:
@@ -55,4 +55,4 @@ class BackendRepair {
   std::shared_ptr<jobs::Run> last_;
 };
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

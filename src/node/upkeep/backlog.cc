@@ -2,7 +2,7 @@
 
 #include "src/base/log.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 void Backlog::add(metadata::ShardId shard, Place from) {
   shards_.try_emplace(shard, Waiting{.after = from}).first->second.is_added = true;
@@ -74,4 +74,4 @@ net::Task<void> Backlog::run_page(metadata::ShardId shard, std::uint32_t limit) 
   co_return Result<>();
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

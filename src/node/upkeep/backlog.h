@@ -15,7 +15,7 @@
 #include "src/node/metadata/client.h"
 #include "src/node/upkeep/throttle.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 class Backlog {
  public:
@@ -58,4 +58,4 @@ class Backlog {
   net::Event added_;
 };
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -13,7 +13,7 @@
 #include "src/node/metadata/pages.h"
 #include "src/node/metadata/settings.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 namespace state = metadata::state;
@@ -224,4 +224,4 @@ net::Task<std::uint64_t> CacheExpiry::drop(std::string name) const {
   co_return gone.size();
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

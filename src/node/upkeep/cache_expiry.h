@@ -4,9 +4,9 @@
 
 #include "src/node/catalog/catalog.h"
 #include "src/node/upkeep/cache_pins.h"
-#include "src/node/work/run.h"
+#include "src/node/jobs/run.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 class CacheExpiry {
  public:
@@ -66,4 +66,4 @@ class CacheExpiry {
   metadata::Client& metadata_ = catalog_.metadata();
 };
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

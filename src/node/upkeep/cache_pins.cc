@@ -6,7 +6,7 @@
 #include "src/node/metadata/lost.h"
 #include "src/node/metadata/settings.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 using metadata::kPins;
@@ -129,4 +129,4 @@ net::Task<> fetch_pinned(catalog::Catalog& catalog, Repository repository, Diges
   co_return missing;
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

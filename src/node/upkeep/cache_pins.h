@@ -8,7 +8,7 @@
 #include "src/node/catalog/catalog.h"
 #include "src/node/metadata/client.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 /// REPOSITORY:TAG or REPOSITORY@DIGEST.
 struct ImageName {
@@ -48,4 +48,4 @@ net::Task<> import_pinned(catalog::Catalog& catalog, Repository repository, Dige
 /// Fetches the blobs that the nodes lack. kNotFound, after all others, if the upstream lacks one too.
 net::Task<> fetch_pinned(catalog::Catalog& catalog, Repository repository, Digest root);
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

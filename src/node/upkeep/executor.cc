@@ -20,7 +20,7 @@
 #include "src/net/parallel.h"
 #include "src/node/upkeep/backlog.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 using metadata::ShardId;
 using metadata::state::Task;
@@ -494,4 +494,4 @@ void Executor::wake(ShardId shard) {
   impl_->loop.post([impl = impl_, shard] { impl->look_soon(shard); });
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

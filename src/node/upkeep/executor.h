@@ -22,13 +22,13 @@
 #include "src/base/clock.h"
 #include "src/node/metadata/client.h"
 #include "src/net/loop.h"
-#include "src/node/work/leadership.h"
+#include "src/node/jobs/leadership.h"
 
 namespace kraken::blobs {
 class Service;
 }
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 struct Options {
   std::uint32_t running_max = 8;                      // tasks at a time
@@ -75,4 +75,4 @@ class Executor {
   std::shared_ptr<Impl> impl_;
 };
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -5,7 +5,7 @@
 #include "src/node/metadata/pages.h"
 #include "src/node/upkeep/untagged.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 net::Task<std::vector<Digest>> FreePlan::add_untagged(Repository repository) {
   KR_CO_TRY(auto found, co_await find_untagged(metadata_, repository, metadata::Read::kLinearizable));
@@ -95,4 +95,4 @@ net::Task<std::vector<metadata::state::NamedManifest>> FreePlan::deleted_images(
   co_return images;
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

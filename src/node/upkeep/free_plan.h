@@ -6,7 +6,7 @@
 
 #include "src/node/upkeep/garbage_run.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 /// Its steps are called in the order of their declarations.
 class FreePlan {
@@ -37,4 +37,4 @@ class FreePlan {
   std::set<Repository> losers_;  // of a blob
 };
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

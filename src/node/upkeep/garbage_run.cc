@@ -7,7 +7,7 @@
 #include "src/node/metadata/pages.h"
 #include "src/node/metadata/state/mutants.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 using metadata::BlobState;
@@ -178,4 +178,4 @@ net::Task<std::vector<DueGarbage>> collect_now(metadata::Client& metadata, Colle
   co_return done;
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

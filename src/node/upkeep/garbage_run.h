@@ -7,7 +7,7 @@
 #include "src/core/repository_pattern.h"
 #include "src/node/metadata/client.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 struct DueGarbage {
   metadata::state::Task task;
@@ -38,4 +38,4 @@ net::Task<void> free_now(metadata::Client& metadata, metadata::ShardId shard, Re
 net::Task<std::vector<DueGarbage>> collect_now(metadata::Client& metadata, Collector collector,
                                                std::vector<DueGarbage> due);
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -8,7 +8,7 @@
 
 #include "src/core/digest.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 class InFlight {
  public:
@@ -30,4 +30,4 @@ class InFlight {
   std::shared_ptr<std::multiset<Digest>> manifests_ = std::make_shared<std::multiset<Digest>>();
 };
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -3,7 +3,7 @@
 #include "src/node/metadata/pages.h"
 #include "src/node/metadata/state/tables.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 namespace state = metadata::state;
 
@@ -84,4 +84,4 @@ net::Task<> Leftovers::advance_expiry_tasks(metadata::ShardId shard) const {
   co_return Result<>();
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

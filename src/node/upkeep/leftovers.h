@@ -2,10 +2,10 @@
 // Removes the rows that no single command can end, or that a command left behind (docs/formats/lifetimes.md).
 // Threads: any loop. References outlive it.
 
-#include "src/node/work/run.h"
+#include "src/node/jobs/run.h"
 #include "storage/backend/backends.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 class Leftovers {
  public:
@@ -31,4 +31,4 @@ class Leftovers {
   const Duration deletes_kept_;
 };
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

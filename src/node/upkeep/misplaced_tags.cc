@@ -7,7 +7,7 @@
 #include "src/base/log.h"
 #include "src/node/metadata/pages.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 constexpr Duration kCheckEvery = std::chrono::seconds(3);
@@ -114,4 +114,4 @@ std::string MisplacedTags::note() const {
       fmt::join(names, ", "));
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -12,7 +12,7 @@
 #include "src/node/metadata/client.h"
 #include "storage/backend/backends.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 class MisplacedTags {
  public:
@@ -49,4 +49,4 @@ class MisplacedTags {
   Found found_;  // guarded by mutex_
 };
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -2,7 +2,7 @@
 
 #include <re2/re2.h>
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 Result<TagPattern> TagPattern::make(const std::string& text) {
   TagPattern made;
@@ -14,4 +14,4 @@ Result<TagPattern> TagPattern::make(const std::string& text) {
 
 bool TagPattern::matches(const TagName& tag) const { return re2::RE2::FullMatch(tag.str(), *pattern_); }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

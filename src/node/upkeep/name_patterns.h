@@ -10,7 +10,7 @@ namespace re2 {
 class RE2;
 }
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 /// A regular expression for the whole tag.
 class TagPattern {
@@ -22,4 +22,4 @@ class TagPattern {
   std::shared_ptr<const re2::RE2> pattern_;
 };
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -9,7 +9,7 @@
 #include "src/node/blobs/upkeep/disk.h"
 #include "src/node/upkeep/cache_pins.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 constexpr Duration kBudgetTimeout = std::chrono::seconds(1);
@@ -94,4 +94,4 @@ net::Task<> check_pin_fetch(catalog::Catalog& catalog, blobs::Service& blobs, Re
   co_return co_await check_budgets(blobs, std::move(sizes));
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -5,7 +5,7 @@
 #include "src/node/blobs/service.h"
 #include "src/node/catalog/catalog.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 /// kTooLarge if the image and all pinned ones would exceed the budget of a node.
 net::Task<> check_new_pin(catalog::Catalog& catalog, blobs::Service& blobs, Repository repository, Digest root);
@@ -14,4 +14,4 @@ net::Task<> check_new_pin(catalog::Catalog& catalog, blobs::Service& blobs, Repo
 /// stored blobs count, so that one that has outgrown the budget does not stop the rest.
 net::Task<> check_pin_fetch(catalog::Catalog& catalog, blobs::Service& blobs, Repository repository, Digest root);
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

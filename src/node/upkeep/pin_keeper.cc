@@ -5,7 +5,7 @@
 #include "src/base/log.h"
 #include "src/node/upkeep/pin_budget.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 constexpr Duration kInterval = std::chrono::seconds(10);
@@ -90,4 +90,4 @@ net::Task<> PinKeeper::complete(std::string pin) {
   co_return result;
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -15,9 +15,9 @@
 #include "src/node/catalog/catalog.h"
 #include "src/node/metadata/settings_follower.h"
 #include "src/node/upkeep/cache_pins.h"
-#include "src/node/work/leadership.h"
+#include "src/node/jobs/leadership.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 class PinKeeper {
  public:
@@ -48,4 +48,4 @@ class PinKeeper {
   net::WorkerScope scope_;  // last
 };
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -1,6 +1,6 @@
 #include "src/node/upkeep/protection.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 Protection Protection::from(const policy::Snapshot& snapshot) {
   Protection made;
@@ -21,4 +21,4 @@ catalog::Protection Protection::of(const Repository& repository, const std::opti
   return from;
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -8,7 +8,7 @@
 #include "src/node/policy/snapshot.h"
 #include "src/node/upkeep/name_patterns.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 class Protection {
  public:
@@ -24,4 +24,4 @@ class Protection {
   PatternIndex<Rule> rules_;
 };
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -9,7 +9,7 @@
 #include "src/node/metadata/pages.h"
 #include "src/node/metadata/settings.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 using metadata::kPullsNotedSince, metadata::kSystemShard;
@@ -209,4 +209,4 @@ net::Task<std::map<TagName, Duration>> last_pulls(metadata::Client& metadata, Re
   co_return found;
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -18,7 +18,7 @@
 #include "src/net/workers.h"
 #include "src/node/metadata/client.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 /// A tag may have been pulled so much later than is written: on the same day, and while others were written.
 inline constexpr Duration kPullsWrittenWithin = std::chrono::hours(25);
@@ -84,4 +84,4 @@ net::Task<Duration> pulls_noted_for(metadata::Client& metadata);
 /// When the repository's tags were last pulled, by its shard's time.
 net::Task<std::map<TagName, Duration>> last_pulls(metadata::Client& metadata, Repository repository);
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -5,7 +5,7 @@
 #include "src/node/metadata/client_ask.h"
 #include "src/node/metadata/pages.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 namespace state = metadata::state;
@@ -154,4 +154,4 @@ net::Task<void> expire_pulls(metadata::Client& metadata, metadata::ShardId shard
   co_return Result<>();
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

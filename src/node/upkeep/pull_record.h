@@ -16,7 +16,7 @@
 #include "src/net/workers.h"
 #include "src/node/metadata/client.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 inline constexpr std::chrono::days kPullsKept{30};
 /// Pairs of a host and a manifest in each shard. The oldest make room.
@@ -83,4 +83,4 @@ net::Task<std::vector<std::optional<WallTime>>> last_pulled(metadata::Client& me
 /// Writes remove expired pulls too. This does so in a shard that gets none.
 net::Task<void> expire_pulls(metadata::Client& metadata, metadata::ShardId shard);
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

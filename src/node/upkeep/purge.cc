@@ -4,7 +4,7 @@
 #include "src/base/text.h"
 #include "storage/backend/backends.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 const backend::Place* Purge::purged_place(const std::string& name) const {
   const backend::Place* const place = backends_ == nullptr ? nullptr : backends_->named(name);
@@ -96,4 +96,4 @@ RaisedProblems Purge::find_problems() const {
   return all;
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -23,7 +23,7 @@ class Backends;
 struct Place;
 }  // namespace kraken::backend
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 class Purge {
  public:
@@ -54,4 +54,4 @@ class Purge {
   ProblemCheck problems_{[this] { return find_problems(); }};
 };
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

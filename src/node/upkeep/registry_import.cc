@@ -15,7 +15,7 @@
 #include "storage/backend/backends.h"
 #include "storage/backend/listing_bounds.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 using namespace std::chrono_literals;
@@ -355,4 +355,4 @@ Result<jobs::Job> import_job(catalog::Catalog& catalog, const backend::Backends&
   return jobs::Job([&catalog, plan = std::move(plan)](jobs::Run& run) { return run_import(catalog, plan, run); });
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -4,9 +4,9 @@
 // Threads: the runner's loop. The references outlive the job.
 
 #include "src/node/catalog/catalog.h"
-#include "src/node/work/run.h"
+#include "src/node/jobs/run.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 struct ImportOrder {
   std::vector<std::string> sources;  // Each is a stored repository, a pattern of them, or one image.
@@ -18,4 +18,4 @@ struct ImportOrder {
 /// order is malformed, or names no upstream.
 Result<jobs::Job> import_job(catalog::Catalog& catalog, const backend::Backends& backends, const ImportOrder& order);
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

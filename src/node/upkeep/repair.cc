@@ -10,7 +10,7 @@
 #include "src/node/metadata/pages.h"
 #include "src/node/upkeep/repair_impl.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 constexpr Duration kRateWindow = std::chrono::seconds(30);
@@ -400,4 +400,4 @@ net::Task<std::vector<RepairStep>> Repair::preview(std::string label, std::size_
   return net::on(impl_->loop.executor(), impl_->preview(std::move(label), limit));
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

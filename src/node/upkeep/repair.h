@@ -20,13 +20,13 @@
 #include "src/base/clock.h"
 #include "src/node/metadata/client.h"
 #include "src/net/loop.h"
-#include "src/node/work/leadership.h"
+#include "src/node/jobs/leadership.h"
 
 namespace kraken::blobs {
 class Service;
 }
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 struct RepairOptions {
   std::uint32_t copies_max = 4;                       // records worked on at a time
@@ -118,4 +118,4 @@ class Repair {
   std::shared_ptr<Impl> impl_;
 };
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -6,7 +6,7 @@
 #include "src/net/deadline.h"
 #include "src/node/upkeep/repair_impl.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 constexpr int kRounds = 5;  // of one record: what one step changes may ask for the next
@@ -246,4 +246,4 @@ net::Task<std::vector<RepairStep>> Repair::Impl::preview(std::string label, std:
   co_return steps;
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -16,7 +16,7 @@
 #include "src/net/event.h"
 #include "src/node/upkeep/repair.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 struct Repair::Impl : std::enable_shared_from_this<Impl> {
   using ShardId = metadata::ShardId;
@@ -133,4 +133,4 @@ struct Repair::Impl : std::enable_shared_from_this<Impl> {
   net::WorkerScope scope;  // last
 };
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

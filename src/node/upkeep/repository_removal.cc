@@ -9,7 +9,7 @@
 #include "src/node/metadata/pages.h"
 #include "src/node/upkeep/untagged.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 using metadata::state::NamedManifest;
@@ -167,4 +167,4 @@ net::Task<Removal> remove_repository(catalog::Catalog& catalog, PushLoad push_lo
   co_return removal;
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -9,7 +9,7 @@
 #include "src/node/metadata/client.h"
 #include "src/node/upkeep/throttle.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 struct RepositoryContent {
   std::uint64_t tags = 0;
@@ -30,4 +30,4 @@ using RemovalProgress = std::function<Result<>(const Removal&)>;
 net::Task<Removal> remove_repository(catalog::Catalog& catalog, PushLoad push_load, Repository repository,
                                      RequestInfo request = {}, RemovalProgress progress = {});
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -8,7 +8,7 @@
 #include "src/node/metadata/pages.h"
 #include "src/node/upkeep/untagged.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 constexpr int kSizeScansMax = 12;
@@ -91,4 +91,4 @@ net::Task<RepositorySize> RepositorySizes::of(Repository repository) {
   co_return size;
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -6,7 +6,7 @@
 #include "src/base/ttl_cache.h"
 #include "src/node/metadata/client.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 struct RepositorySize {
   std::uint64_t bytes = 0;  // without an upstream's layers that were never fetched
@@ -26,4 +26,4 @@ class RepositorySizes {
   std::atomic<int> scans_{0};
 };
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

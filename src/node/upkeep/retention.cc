@@ -15,7 +15,7 @@
 #include "src/node/upkeep/pull_notes.h"
 #include "src/node/upkeep/untagged.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 using metadata::Read;
@@ -304,4 +304,4 @@ net::Task<bool> Retention::remove(const Going& going) const {
   co_return has_gone;
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -18,9 +18,9 @@
 #include "src/node/upkeep/cache_expiry.h"
 #include "src/node/upkeep/retention_rules.h"
 #include "src/node/upkeep/throttle.h"
-#include "src/node/work/run.h"
+#include "src/node/jobs/run.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 /// A tag; or a manifest that nothing names, with the tags that hold its signatures.
 struct Going {
@@ -99,4 +99,4 @@ class Retention {
   mutable Throttle throttle_;  // of all runs, since that of one shard may be too short to measure the load
 };
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -4,7 +4,7 @@
 
 #include "src/node/upkeep/pull_notes.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 using metadata::state::NamedTag;
 
@@ -118,4 +118,4 @@ std::optional<Duration> RetentionRules::untagged(const Repository& repository) c
   return std::nullopt;
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -12,7 +12,7 @@
 #include "src/node/policy/snapshot.h"
 #include "src/node/upkeep/name_patterns.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 /// What is known of the pulls of a repository's tags (pull_notes.h).
 struct KnownPulls {
@@ -77,4 +77,4 @@ class RetentionRules {
   std::string why_incomplete_;
 };
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 constexpr Duration kSamplePeriod = std::chrono::milliseconds(500);
@@ -37,4 +37,4 @@ net::Task<> Throttle::end_step(Step step) const {
   co_return Result<>();
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

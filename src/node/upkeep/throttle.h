@@ -11,7 +11,7 @@
 #include "src/base/clock.h"
 #include "src/net/task.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 /// blobs::Disk::push_load, which counts all requests for content while the node is short of CPU. Called from any loop.
 using PushLoad = std::function<Duration()>;
@@ -43,4 +43,4 @@ class Throttle {
   double contention_ = 0;  // from 0 to 1
 };
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

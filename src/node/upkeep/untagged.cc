@@ -7,7 +7,7 @@
 #include "src/node/metadata/client_ask.h"
 #include "src/node/metadata/image.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 using metadata::Read;
@@ -137,4 +137,4 @@ net::Task<> delete_untagged(catalog::Catalog& catalog, Repository repository,
   co_return Result<>();
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

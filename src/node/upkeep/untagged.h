@@ -8,7 +8,7 @@
 #include "src/node/catalog/catalog.h"
 #include "src/node/metadata/client.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 /// A page of a shard's, with those that were tags to any blob; the first after `after`. An index without rows for what
 /// it lists would not keep those, so each repository on the page is indexed first (ManifestRows::index_referrers).
@@ -37,4 +37,4 @@ net::Task<std::optional<std::uint64_t>> untagged_bytes(metadata::Client& metadat
 net::Task<> delete_untagged(catalog::Catalog& catalog, Repository repository,
                             std::function<Result<>(const Digest&)> deleted);
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

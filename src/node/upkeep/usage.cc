@@ -2,7 +2,7 @@
 
 #include "src/node/metadata/client_ask.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 namespace state = metadata::state;
 using metadata::Read;
@@ -13,4 +13,4 @@ net::Task<std::optional<state::UsageRow>> usage_of(metadata::Client& metadata, R
   co_return found.upkeep&& found.upkeep->uncounted_at == 0 ? std::optional(found.usage) : std::nullopt;
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

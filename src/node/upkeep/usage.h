@@ -3,9 +3,9 @@
 
 #include "src/node/metadata/client.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 /// None until the repository's shard has counted the manifests that were stored without sizes.
 net::Task<std::optional<metadata::state::UsageRow>> usage_of(metadata::Client& metadata, Repository repository);
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

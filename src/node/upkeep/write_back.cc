@@ -11,7 +11,7 @@
 #include "src/node/metadata/client_ask.h"
 #include "storage/backend/backends.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 using blobs::Mutant;
 using blobs::mutant;
@@ -334,4 +334,4 @@ net::Task<WriteBack::Again> WriteBack::remove(Due due, std::string name) {
   co_return std::nullopt;
 }
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -28,7 +28,7 @@ class Backends;
 struct Place;
 }  // namespace kraken::backend
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 
 /// The target of a task of write-back for a tag that is missing in its backend, although it was written: what a leader
 /// remembers of that does not count.
@@ -130,4 +130,4 @@ class WriteBack {
   std::map<std::string, Done> done_;  // the same; at most kDoneMax
 };
 
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -61,7 +61,7 @@ boost::asio::awaitable<void> Backing::Process::run(ShardId shard, state::Task ta
   if (task.row.kind == TaskKind::kWriteBackTag && !task.row.tag.str().empty())
     all.write_tasks_.try_emplace(id, all.tag_key(task.row.repository, task.row.tag), task.row.tag_revision);
   const auto since = led.find(shard);
-  const tasks::Due due{
+  const upkeep::Due due{
       .shard = shard, .task = std::move(task), .led_since = since == led.end() ? world.events.now() : since->second};
   const auto done = co_await kind.run(due);
   running.erase(id);

@@ -91,7 +91,7 @@ struct Backing::Process : std::enable_shared_from_this<Process> {
   }
   const backend::Place& place() const { return *backends.places().front(); }
 
-  void add(metadata::state::TaskKind kind, uint32_t running_max, tasks::Runner runner, std::function<bool()> may_run) {
+  void add(metadata::state::TaskKind kind, uint32_t running_max, upkeep::Runner runner, std::function<bool()> may_run) {
     kinds[kind] = {.run = std::move(runner), .may_run = std::move(may_run), .running_max = running_max};
   }
   bool leads(ShardId shard) const {
@@ -114,9 +114,9 @@ struct Backing::Process : std::enable_shared_from_this<Process> {
   catalog::Catalog catalog{client, {}, catalog_policy(world)};
   VirtualClock clock;
   const backend::Backends backends;
-  tasks::WriteBack write_back;
+  upkeep::WriteBack write_back;
   struct Kind {
-    tasks::Runner run;
+    upkeep::Runner run;
     std::function<bool()> may_run;
     uint32_t running_max = 0, running = 0;
   };

@@ -63,20 +63,20 @@ net::Task<void> run_upkeep(Client& client, uint64_t number) {
   jobs::Run run({});
   if (number % 4 == 0) co_return co_await migrations::count_manifests(client, shard);
   if (number % 4 == 1) {
-    const tasks::Leftovers leftovers(client, nullptr, std::chrono::days(90));
+    const upkeep::Leftovers leftovers(client, nullptr, std::chrono::days(90));
     co_return co_await leftovers.remove(run, shard);
   }
   if (number % 4 == 2) {
     const auto collect = [&client](state::Task task) -> net::Task<void> {
       return collect_now(client, std::move(task));
     };
-    const auto ignore = [](const std::vector<tasks::DueGarbage>&) -> net::Task<void> { co_return Result<>(); };
-    co_return co_await tasks::free_now(client, shard, *RepositoryPattern::parse(cache_repository().str()), collect,
+    const auto ignore = [](const std::vector<upkeep::DueGarbage>&) -> net::Task<void> { co_return Result<>(); };
+    co_return co_await upkeep::free_now(client, shard, *RepositoryPattern::parse(cache_repository().str()), collect,
                                        ignore);
   }
   const auto can_fetch = [](const state::ManifestUse&) -> net::Task<bool> { co_return true; };
   catalog::Catalog catalog(client);
-  const tasks::CacheExpiry expiry({.period = std::chrono::milliseconds(100), .can_fetch = can_fetch}, catalog);
+  const upkeep::CacheExpiry expiry({.period = std::chrono::milliseconds(100), .can_fetch = can_fetch}, catalog);
   co_return co_await expiry.expire(run, client.shards().of(cache_repository()));
 }
 

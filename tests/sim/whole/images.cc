@@ -43,9 +43,9 @@ net::Task<void> run_task(Client& client, state::Task task) {
   co_return Result<>();
 }
 
-net::Task<void> collect_all(Client& client, std::vector<tasks::DueGarbage> due) {
-  const tasks::Collector collect = [&client](state::Task task) { return run_task(client, std::move(task)); };
-  KR_CO_CHECK(co_await tasks::collect_now(client, collect, std::move(due)));
+net::Task<void> collect_all(Client& client, std::vector<upkeep::DueGarbage> due) {
+  const upkeep::Collector collect = [&client](state::Task task) { return run_task(client, std::move(task)); };
+  KR_CO_CHECK(co_await upkeep::collect_now(client, collect, std::move(due)));
   co_return Result<>();
 }
 
@@ -95,11 +95,11 @@ net::Task<void> sweep_garbage(Client& client, uint64_t number) {
 }
 
 net::Task<void> run_garbage(Client& client, uint64_t number) {
-  const tasks::DuePage page = [&client](std::vector<tasks::DueGarbage> due) {
+  const upkeep::DuePage page = [&client](std::vector<upkeep::DueGarbage> due) {
     return collect_all(client, std::move(due));
   };
   const ShardId shard = client.shards().at(static_cast<uint32_t>(number % client.shards().count()));
-  co_return co_await tasks::each_due(client, shard, page);
+  co_return co_await upkeep::each_due(client, shard, page);
 }
 
 void Images::committed(ShardId shard, Index index, const group::Envelope& envelope, const Answer& answer, bool first) {

@@ -15,7 +15,7 @@ using testing::HasSubstr;
 class Rollout : public testing::Test {
  protected:
   Rollout() {
-    admin::RingStatus ring{.cluster = "x", .epoch = 1, .settled = true};
+    health::RingStatus ring{.cluster = "x", .epoch = 1, .settled = true};
     for (const std::string host : {"a", "b", "c"}) {
       goal_.members[host] = host;
       goal_.nodes.push_back({host, host, "files", "started", {5000}});
@@ -56,9 +56,9 @@ class Rollout : public testing::Test {
   }
 
   Goal goal_{"0.8.0", "amd64", "deb", "ca", {}, {}, {}};
-  admin::ClusterStatus status_{.next = admin::NextNode{.restart = true, .words = "b lags"},
-                               .rollout = admin::RolloutStatus{.version = 8}};
-  std::map<std::string, admin::NodeStatus> rows_;
+  health::ClusterStatus status_{.next = health::NextNode{.restart = true, .words = "b lags"},
+                               .rollout = health::RolloutStatus{.version = 8}};
+  std::map<std::string, health::NodeStatus> rows_;
   std::map<std::string, std::string> overrides_;
 };
 

@@ -158,7 +158,7 @@ net::Task<json> describe_image(ImageSources sources, content::Permit permit, std
   const auto why = co_await catalog::why_blocked(sources.catalog->metadata(), repository, content.digest);
   if (!why) image["warnings"].push_back("Cannot tell whether a layer is blocked: " + why.error().detail);
   if (why && !why->empty()) image["blocked"] = *why;
-  const auto pulls = co_await tasks::last_pulled(sources.catalog->metadata(), repository, {content.digest});
+  const auto pulls = co_await upkeep::last_pulled(sources.catalog->metadata(), repository, {content.digest});
   if (pulls) image["last_pulled"] = pulls->front() ? json(to_rfc3339(*pulls->front())) : json();
   if (content.is_cached) image["cached"] = true;
   if (content.stale) image["warnings"].push_back("No quorum is available, so this page may be out of date.");

@@ -75,7 +75,7 @@ net::Task<void> get_image(const Deps& deps, Exchange& exchange) {
 
 /// With ?scope=node, replies with `own`. Otherwise merges it with the other nodes' responses to the same request, and
 /// lists the nodes that failed under "errors".
-net::Task<void> reply_merged(Exchange& exchange, const admin::StatusDeps& cluster, json own,
+net::Task<void> reply_merged(Exchange& exchange, const health::StatusDeps& cluster, json own,
                              json (*merge)(const json&)) {
   const http::RequestHead& request = exchange.request();
   if (request.query("scope") == "node") co_return co_await api::reply(exchange, own);

@@ -13,7 +13,7 @@
 namespace kraken::console {
 
 struct Deps {
-  admin::StatusDeps status;
+  health::StatusDeps status;
   ImageSources images;
   const RateHistory* rates = nullptr;
   std::uint16_t registry_port = 0;

@@ -8,14 +8,14 @@
 
 namespace kraken::admin {
 
-struct StatusDeps;
+struct health::StatusDeps;
 
 /// All outlive the server.
 struct PolicyDeps {
   metadata::Client& metadata;
   const policy::Live& policy;
   const access::Gate* gate;  // null without authentication
-  const StatusDeps& cluster;
+  const health::StatusDeps& cluster;
   const config::NodeConfig& config;
   net::FilePool& pool;
 };

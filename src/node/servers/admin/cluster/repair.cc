@@ -14,7 +14,7 @@
 #include "src/base/text.h"
 #include "src/node/health/repair_status.h"
 #include "src/node/blobs/upkeep/scrubber.h"
-#include "src/node/work/routes.h"
+#include "src/node/jobs/routes.h"
 #include "src/net/deadline.h"
 #include "src/node/upkeep/repair.h"
 
@@ -39,7 +39,7 @@ std::string text_of(const Cursor& cursor) {
   std::string out;
   for (const auto& [label, place] : cursor) out += fmt::format("{}{}={}.{}", out.empty() ? "" : ",", label, place.request, place.event);
   return out;
-}
+}  // namespace kraken::admin
 
 Cursor cursor_of(std::string_view text) {
   Cursor cursor;
@@ -59,9 +59,9 @@ net::Task<NodeRepairStart> node_begin(Shared deps, api::Repair::NodeStart start)
 }
 
 net::Task<NodeRepairProgress> node_progress(Shared deps, api::Repair::Progress from) {
-  KR_CO_TRY(const tasks::RepairProgress at, co_await deps->repair->progress(from.request, from.after, from.origin, kEventsMax));
+  KR_CO_TRY(const upkeep::RepairProgress at, co_await deps->repair->progress(from.request, from.after, from.origin, kEventsMax));
   NodeRepairProgress out{work_of(at.status), deps->cluster->self, at.next};
-  for (const tasks::RepairEvent& event : at.events) out.events.push_back({event.origin, event.digest.hex(), event.deleted ? "deleted" : "repaired", event.error});
+  for (const upkeep::RepairEvent& event : at.events) out.events.push_back({event.origin, event.digest.hex(), event.deleted ? "deleted" : "repaired", event.error});
   for (const metadata::ShardId shard : at.led) out.led.insert(shard.value());
   for (const metadata::ShardId shard : at.pending) out.pending.insert(shard.value());
   const blobs::ScrubberStatus scrub = deps->scrubber->status();
@@ -74,8 +74,8 @@ net::Task<NodeRepairProgress> node_progress(Shared deps, api::Repair::Progress f
 net::Task<RepairPlan> node_plan(Shared deps, api::Repair::Start of) {
   KR_CO_TRY(const auto steps, co_await deps->repair->preview(of.origin, kStepsMax));
   RepairPlan plan{.more = steps.size() >= kStepsMax};
-  for (const tasks::RepairStep& step : steps) {
-    const char* what = step.kind == tasks::RepairStep::Kind::kCopy ? "copy" : step.kind == tasks::RepairStep::Kind::kLetGo ? "delete" : "forget";
+  for (const upkeep::RepairStep& step : steps) {
+    const char* what = step.kind == upkeep::RepairStep::Kind::kCopy ? "copy" : step.kind == upkeep::RepairStep::Kind::kLetGo ? "delete" : "forget";
     plan.steps.push_back({step.digest.hex(), step.origin, what, step.bytes});
   }
   co_return plan;

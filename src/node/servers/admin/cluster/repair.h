@@ -17,16 +17,16 @@ class Scrubber;
 namespace kraken::jobs {
 class Runner;
 }
-namespace kraken::tasks {
+namespace kraken::upkeep {
 class Repair;
 }
 
 namespace kraken::admin {
 
 struct RepairDeps {
-  tasks::Repair* repair = nullptr;
+  upkeep::Repair* repair = nullptr;
   blobs::Scrubber* scrubber = nullptr;
-  const StatusDeps* cluster = nullptr;
+  const health::StatusDeps* cluster = nullptr;
   std::uint32_t shards = 128;  // data shards of the cluster
   jobs::Runner* runner = nullptr;
 };

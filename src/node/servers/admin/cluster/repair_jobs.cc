@@ -14,12 +14,12 @@ constexpr Duration kScrubPoll = std::chrono::seconds(1);
 /// One node's share of a scrub.
 struct NodeScrub {
   std::string label;
-  HashingStatus last{};
+  health::HashingStatus last{};
   double uptime_s = 0;
   MonotonicTime heard = system_clock().monotonic();
   int idle_polls = 0;  // the first may come before the node has begun
 
-  net::Task<HashingStatus> read(const StatusDeps& cluster) {
+  net::Task<health::HashingStatus> read(const health::StatusDeps& cluster) {
     KR_CO_TRY(const auto node, co_await cluster.nodes->call(label, api::kStatus.node()));
     if (!node.repair.hashing) co_return fail(Code::kProtocol, "its status lacks the progress of the scrub");
     if (std::exchange(uptime_s, node.uptime_s) > node.uptime_s) last = {};  // it resumes, but counts from zero
@@ -27,13 +27,13 @@ struct NodeScrub {
     co_return *node.repair.hashing;
   }
 
-  net::Task<> start(const StatusDeps& cluster) {
+  net::Task<> start(const health::StatusDeps& cluster) {
     KR_CO_TRY(last, co_await read(cluster));
     KR_CO_CHECK(co_await cluster.nodes->call(label, api::kRepair.scrub_node()));
     co_return Result<>();
   }
 
-  net::Task<> poll(const StatusDeps& cluster, backup::ScrubResult& sum) {
+  net::Task<> poll(const health::StatusDeps& cluster, backup::ScrubResult& sum) {
     const auto now = co_await read(cluster);
     if (!now && system_clock().monotonic() - heard < kRepairPatience) co_return Result<>();
     if (!now) co_return std::unexpected(now.error().within("the scrub of " + label).as(Code::kUnavailable));
@@ -47,10 +47,10 @@ struct NodeScrub {
 };
 
 net::Task<backup::ScrubResult> scrub_nodes(SharedRepairDeps deps, jobs::Run& run) {
-  const StatusDeps& cluster = *deps->cluster;
+  const health::StatusDeps& cluster = *deps->cluster;
   backup::ScrubResult result;
   std::vector<NodeScrub> running;
-  Strings failures;
+  health::Strings failures;
   for (const peers::Member& member : cluster.nodes->members()) {
     result.nodes += member.leaves ? 0 : 1;
     if (member.leaves || run.record.dry_run) continue;
@@ -73,7 +73,7 @@ net::Task<backup::ScrubResult> scrub_nodes(SharedRepairDeps deps, jobs::Run& run
     co_return fail(Code::kCorrupt, "{} files or directories are unreadable; the nodes log them as blobs.scrub_skipped",
                    result.unreadable);
   co_return result;
-}
+}  // namespace kraken::admin
 
 }  // namespace
 

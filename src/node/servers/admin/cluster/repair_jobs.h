@@ -3,7 +3,7 @@
 // job starts that work everywhere, and ends when all of it is done. Threads: the runner's loop.
 
 #include "src/node/servers/admin/cluster/repair.h"
-#include "src/node/work/run.h"
+#include "src/node/jobs/run.h"
 
 namespace kraken::admin {
 

@@ -28,7 +28,7 @@ using SharedRights = std::shared_ptr<const RightsDeps>;
 
 net::Task<std::shared_ptr<const policy::Snapshot>> current_rights(SharedRights deps) {
   return deps->policy->current({std::string(metadata::kRightsPrefix)});
-}
+}  // namespace kraken::admin
 
 net::Task<Saved> behind(SharedRights deps) {
   const StatusDeps& cluster = *deps->cluster;

@@ -13,13 +13,13 @@
 
 namespace kraken::admin {
 
-struct StatusDeps;
+struct health::StatusDeps;
 
 struct RightsDeps {
   metadata::Client* metadata = nullptr;
   const policy::Live* policy = nullptr;
   access::Gate* gate = nullptr;  // null: nobody is asked who he is
-  const StatusDeps* cluster = nullptr;
+  const health::StatusDeps* cluster = nullptr;
 };
 
 void add_rights_routes(http::Router& router, RightsDeps deps);

@@ -15,7 +15,7 @@ template <class T>
 std::unexpected<Error> refusal(Result<T> refused) {
   refused.error().detail += '\n';
   return std::unexpected(std::move(refused).error());
-}
+}  // namespace kraken::admin
 
 net::Task<std::string> release(const StatusDeps& cluster, api::Ring::Shard request) {
   const std::uint64_t shard = request.shard;

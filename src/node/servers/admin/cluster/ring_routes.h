@@ -6,6 +6,6 @@
 namespace kraken::admin {
 
 /// `cluster` outlives the server.
-void add_ring_routes(http::Router& router, const StatusDeps& cluster);
+void add_ring_routes(http::Router& router, const health::StatusDeps& cluster);
 
 }  // namespace kraken::admin

@@ -9,6 +9,6 @@
 namespace kraken::admin {
 
 void add_cache_routes(http::Router& router, catalog::Catalog& catalog, blobs::Service& blobs,
-                      const tasks::CacheExpiry& expiry);
+                      const upkeep::CacheExpiry& expiry);
 
 }  // namespace kraken::admin

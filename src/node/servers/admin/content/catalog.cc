@@ -36,7 +36,7 @@ Result<std::uint32_t> limit_of(const Search& search) {
   if (search.limit == 0 || search.limit > kPageMax)
     return fail(Code::kInvalidArgument, "limit must be from 1 to {}", kPageMax);
   return static_cast<std::uint32_t>(search.limit);
-}
+}  // namespace kraken::admin
 
 bool matches(const Search& search, const std::string& name) { return lower_case(name).contains(lower_case(search.q)); }
 
@@ -68,7 +68,7 @@ template <class Item>
 net::Task<> add_last_pulls(Catalog& catalog, Repository repository, std::span<Item> items) {
   std::vector<Digest> manifests;
   for (const Item& item : items) manifests.push_back(Digest::parse(item.digest).value());
-  KR_CO_TRY(const auto times, co_await tasks::last_pulled(catalog.metadata(), repository, std::move(manifests)));
+  KR_CO_TRY(const auto times, co_await upkeep::last_pulled(catalog.metadata(), repository, std::move(manifests)));
   for (std::size_t i = 0; i < items.size(); ++i) items[i].last_pulled = times[i].transform(to_rfc3339);
   co_return Result<>();
 }
@@ -159,7 +159,7 @@ net::Task<api::UntaggedList> list_untagged(Catalog& catalog, Search search) {
   std::optional after = metadata::state::NamedManifest{repository, from};
   std::vector<api::UntaggedList::Image> found;
   for (int scans = 0; after && found.size() < search.limit && scans < kScansMax; ++scans) {
-    KR_CO_TRY(auto page, co_await tasks::next_untagged(catalog.metadata(), repository, after));
+    KR_CO_TRY(auto page, co_await upkeep::next_untagged(catalog.metadata(), repository, after));
     std::erase_if(page, [&](const auto& one) { return one.is_attached || !matches(search, one.manifest.str()); });
     if (found.size() + page.size() > search.limit) {
       page.resize(search.limit - found.size());
@@ -175,11 +175,11 @@ net::Task<api::UntaggedList> list_untagged(Catalog& catalog, Search search) {
   co_return api::UntaggedList{repository.str(), std::move(found), after ? after->manifest.str() : api::Text()};
 }
 
-net::Task<api::RepositorySize> get_size(const std::shared_ptr<tasks::RepositorySizes>& sizes, Catalog& catalog,
+net::Task<api::RepositorySize> get_size(const std::shared_ptr<upkeep::RepositorySizes>& sizes, Catalog& catalog,
                                         api::ByName request) {
   KR_CO_TRY(const Repository repository, Repository::parse(request.name));
-  KR_CO_TRY(const auto usage, co_await tasks::usage_of(catalog.metadata(), repository));
-  tasks::RepositorySize size{.bytes = usage ? usage->bytes : 0};
+  KR_CO_TRY(const auto usage, co_await upkeep::usage_of(catalog.metadata(), repository));
+  upkeep::RepositorySize size{.bytes = usage ? usage->bytes : 0};
   if (!usage || usage->imported > 0) {  // the layers of those come and go
     KR_CO_TRY(size, co_await sizes->of(repository));
   }
@@ -341,7 +341,7 @@ void add_catalog_routes(http::Router& router, catalog::Catalog& catalog, StoredN
   serve(api::kCatalog.repositories, std::bind_front(list_repositories, std::move(stored_names)));
   serve(api::kCatalog.tags, list_tags);
   serve(api::kCatalog.untagged, list_untagged);
-  serve(api::kCatalog.size, std::bind_front(get_size, std::make_shared<tasks::RepositorySizes>(catalog.metadata())));
+  serve(api::kCatalog.size, std::bind_front(get_size, std::make_shared<upkeep::RepositorySizes>(catalog.metadata())));
   serve(api::kCatalog.history, get_history);
   serve(api::kCatalog.tag, get_tag);
   serve(api::kCatalog.set_tag, put_tag);

@@ -35,7 +35,7 @@ std::string why_impossible(const CollectionDeps& deps) {
     return "the cluster was recovered from quorum loss, so blob references may be missing; run `kraken repair images`";
   if (deps.is_disabled) return "gc.disabled is set";
   return "";
-}
+}  // namespace kraken::admin
 
 /// It is empty while collection goes on.
 std::string why_off(const CollectionDeps& deps) {
@@ -117,8 +117,8 @@ net::Task<BlobExplanation> explain(const CollectionDeps& deps, api::ByDigest req
   co_return out;
 }
 
-net::Task<void> report_page(jobs::Run& run, std::vector<tasks::DueGarbage> due) {
-  for (const tasks::DueGarbage& one : due) {
+net::Task<void> report_page(jobs::Run& run, std::vector<upkeep::DueGarbage> due) {
+  for (const upkeep::DueGarbage& one : due) {
     ++run.record.counts[one.goes ? "blobs" : "condemned"];
     if (!one.goes) continue;
     run.record.counts["bytes"] += one.bytes;
@@ -133,17 +133,17 @@ net::Task<void> collect_one(CollectionDeps deps, std::optional<Duration> grace, 
   co_return co_await deps.blobs->collector.collect({std::move(task)}, grace);
 }
 
-net::Task<void> run_page(CollectionDeps deps, jobs::Run& run, std::vector<tasks::DueGarbage> due) {
+net::Task<void> run_page(CollectionDeps deps, jobs::Run& run, std::vector<upkeep::DueGarbage> due) {
   if (!run.record.dry_run) {
-    KR_CO_TRY(due, co_await tasks::collect_now(*deps.metadata, std::bind_front(collect_one, deps, std::nullopt),
+    KR_CO_TRY(due, co_await upkeep::collect_now(*deps.metadata, std::bind_front(collect_one, deps, std::nullopt),
                                                std::move(due)));
   }
   co_return co_await report_page(run, std::move(due));
 }
 
 net::Task<void> run_shard(CollectionDeps deps, jobs::Run& run, ShardId shard) {
-  if (!run.record.dry_run) KR_CO_CHECK(co_await tasks::apply_hold(*deps.metadata, shard));
-  co_return co_await tasks::each_due(*deps.metadata, shard, std::bind_front(run_page, deps, std::ref(run)));
+  if (!run.record.dry_run) KR_CO_CHECK(co_await upkeep::apply_hold(*deps.metadata, shard));
+  co_return co_await upkeep::each_due(*deps.metadata, shard, std::bind_front(run_page, deps, std::ref(run)));
 }
 
 using RepositoryJob = std::function<net::Task<void>(jobs::Run&, Repository)>;
@@ -167,11 +167,11 @@ net::Task<void> release_blobs(metadata::Client& client, RepositoryPattern patter
     KR_CO_CHECK(co_await run.each_shard(client.shards(),
                                         std::bind_front(each_repository, std::ref(client), pattern, untagged)));
   co_return co_await run.each_shard(client.shards(),
-                                    [&](jobs::Run&, ShardId shard) { return tasks::await_released(client, shard); });
+                                    [&](jobs::Run&, ShardId shard) { return upkeep::await_released(client, shard); });
 }
 
 net::Task<void> delete_untagged(catalog::Catalog& catalog, jobs::Run& run, Repository repository) {
-  return tasks::delete_untagged(catalog, std::move(repository), [&run](const Digest&) {
+  return upkeep::delete_untagged(catalog, std::move(repository), [&run](const Digest&) {
     ++run.record.counts["manifests"];
     return run.check();
   });
@@ -183,7 +183,7 @@ net::Task<void> free_space(CollectionDeps deps, RepositoryPattern pattern, bool 
   if (with_untagged) untagged = std::bind_front(delete_untagged, std::ref(*deps.catalog));
   KR_CO_CHECK(co_await release_blobs(client, pattern, std::move(untagged), run));
   co_return co_await run.each_shard(client.shards(), [&](jobs::Run&, ShardId shard) {
-    return tasks::free_now(client, shard, pattern, std::bind_front(collect_one, deps, Duration()),
+    return upkeep::free_now(client, shard, pattern, std::bind_front(collect_one, deps, Duration()),
                            std::bind_front(report_page, std::ref(run)));
   });
 }
@@ -195,20 +195,20 @@ net::Task<void> report_image(jobs::Run& run, Repository repository, Digest manif
   co_return co_await run.emit(line);
 }
 
-net::Task<void> plan_untagged(tasks::FreePlan& plan, jobs::Run& run, Repository repository) {
+net::Task<void> plan_untagged(upkeep::FreePlan& plan, jobs::Run& run, Repository repository) {
   KR_CO_TRY(const auto images, co_await plan.add_untagged(repository));
   for (const Digest& image : images) KR_CO_CHECK(co_await report_image(run, repository, image, "untagged"));
   co_return run.check();
 }
 
-net::Task<void> report_uploads(jobs::Run& run, std::vector<tasks::DueGarbage> uploads) {
+net::Task<void> report_uploads(jobs::Run& run, std::vector<upkeep::DueGarbage> uploads) {
   if (!uploads.empty()) run.record.counts["uploads"] += uploads.size();
   return report_page(run, std::move(uploads));
 }
 
 net::Task<void> plan_freeing(CollectionDeps deps, RepositoryPattern pattern, bool with_untagged, jobs::Run& run) {
   metadata::Client& client = *deps.metadata;
-  tasks::FreePlan plan(client, pattern);
+  upkeep::FreePlan plan(client, pattern);
   RepositoryJob untagged;
   if (with_untagged) untagged = std::bind_front(plan_untagged, std::ref(plan));
   KR_CO_CHECK(co_await release_blobs(client, pattern, std::move(untagged), run));

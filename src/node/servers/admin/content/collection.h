@@ -7,7 +7,7 @@
 #include "src/node/catalog/catalog.h"
 #include "src/node/metadata/client.h"
 #include "src/node/metadata/settings_follower.h"
-#include "src/node/work/routes.h"
+#include "src/node/jobs/routes.h"
 
 namespace kraken::admin {
 

@@ -4,7 +4,7 @@
 #include "src/api/binder.h"
 #include "src/base/text.h"
 #include "src/node/upkeep/registry_import.h"
-#include "src/node/work/routes.h"
+#include "src/node/jobs/routes.h"
 
 namespace kraken::admin {
 namespace {
@@ -15,9 +15,9 @@ struct ImportRoute {
   const backend::Backends& backends;
 
   net::Task<> start(http::Exchange& exchange, api::Cache::Import request) const {
-    tasks::ImportOrder order{.sources = {}, .to = request.to, .tags = request.tags};
+    upkeep::ImportOrder order{.sources = {}, .to = request.to, .tags = request.tags};
     for (const std::string_view source : split(request.from, ',')) order.sources.emplace_back(source);
-    KR_CO_TRY(jobs::Job job, tasks::import_job(catalog, backends, order));
+    KR_CO_TRY(jobs::Job job, upkeep::import_job(catalog, backends, order));
     jobs::Record record{.kind = "import", .subject = order.sources.front(), .dry_run = request.dry_run};
     co_return co_await jobs::serve(exchange, runner, std::move(record), std::move(job));
   }
@@ -29,6 +29,6 @@ void add_import_route(http::Router& router, jobs::Runner& runner, catalog::Catal
                       const backend::Backends& backends) {
   const api::Binder serve(router, ImportRoute{runner, catalog, backends});
   serve(api::kCache.import_images, &ImportRoute::start);
-}
+}  // namespace kraken::admin
 
 }  // namespace kraken::admin

@@ -3,7 +3,7 @@
 
 #include "http/router.h"
 #include "src/node/catalog/catalog.h"
-#include "src/node/work/runner.h"
+#include "src/node/jobs/runner.h"
 
 namespace kraken::admin {
 

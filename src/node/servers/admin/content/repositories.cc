@@ -18,33 +18,33 @@ using json = nlohmann::ordered_json;
 struct Deps {
   jobs::Runner& runner;
   catalog::Catalog& catalog;
-  tasks::PushLoad push_load;
+  upkeep::PushLoad push_load;
 };
 
 Result<Repository> administered(const http::RequestHead& head, std::string_view name) {
   KR_TRY(Repository repository, Repository::parse(name));
   KR_CHECK(http::check_admin(head, repository.str()));
   return repository;
-}
+}  // namespace kraken::admin
 
 net::Task<api::RepositoryContent> show_repository(const Deps& deps, const http::RequestHead& head, api::ByName request) {
   KR_CO_TRY(Repository repository, administered(head, request.name));
-  KR_CO_TRY(const auto content, co_await tasks::content_of(deps.catalog, std::move(repository)));
+  KR_CO_TRY(const auto content, co_await upkeep::content_of(deps.catalog, std::move(repository)));
   co_return api::RepositoryContent{content.tags, content.untagged};
 }
 
-json json_of(const tasks::Removal& removal) {
+json json_of(const upkeep::Removal& removal) {
   return {{"manifests", removal.manifests}, {"tags", removal.tags}, {"left", removal.left}, {"more", removal.more}};
 }
 
 net::Task<void> run_removal(Deps deps, Repository repository, RequestInfo request, jobs::Run& run) {
-  const auto progress = [&run](const tasks::Removal& removal) {
+  const auto progress = [&run](const upkeep::Removal& removal) {
     run.record.counts = {{"manifests", removal.manifests}, {"tags", removal.tags}, {"left", removal.left}};
     return run.check();
   };
-  for (tasks::Removal removal{.more = true}; removal.more;) {  // while the backend's images are being imported
+  for (upkeep::Removal removal{.more = true}; removal.more;) {  // while the backend's images are being imported
     KR_CO_CHECK(run.check());
-    KR_CO_TRY(removal, co_await tasks::remove_repository(deps.catalog, deps.push_load, repository, request, progress));
+    KR_CO_TRY(removal, co_await upkeep::remove_repository(deps.catalog, deps.push_load, repository, request, progress));
     if (!removal.more) run.set_result(json_of(removal));
   }
   co_return Result<>();
@@ -57,7 +57,7 @@ net::Task<void> remove(const Deps& deps, http::Exchange& exchange, api::ByName n
     co_return co_await jobs::serve(exchange, deps.runner,
                                    {.kind = jobs::kRepositoryRemoval, .subject = repository.str()},
                                    std::bind_front(run_removal, deps, repository, request));
-  KR_CO_TRY(const auto removal, co_await tasks::remove_repository(deps.catalog, deps.push_load, repository, request));
+  KR_CO_TRY(const auto removal, co_await upkeep::remove_repository(deps.catalog, deps.push_load, repository, request));
   co_return co_await api::reply(exchange, json_of(removal));
 }
 
@@ -93,7 +93,7 @@ net::Task<api::Undeleted> undelete(const Deps& deps, const http::RequestHead& he
 }  // namespace
 
 void add_repository_routes(http::Router& router, jobs::Runner& runner, catalog::Catalog& catalog,
-                           tasks::PushLoad push_load) {
+                           upkeep::PushLoad push_load) {
   const api::Binder serve(router, Deps{runner, catalog, push_load});
   serve(api::kRepositories.show, show_repository);
   serve(api::kRepositories.remove, remove);

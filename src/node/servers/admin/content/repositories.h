@@ -4,11 +4,11 @@
 
 #include "src/node/catalog/catalog.h"
 #include "src/node/upkeep/throttle.h"
-#include "src/node/work/routes.h"
+#include "src/node/jobs/routes.h"
 
 namespace kraken::admin {
 
 void add_repository_routes(http::Router& router, jobs::Runner& runner, catalog::Catalog& catalog,
-                           tasks::PushLoad push_load);
+                           upkeep::PushLoad push_load);
 
 }  // namespace kraken::admin

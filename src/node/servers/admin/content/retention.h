@@ -10,10 +10,10 @@
 // Threads: handlers run on any loop. What is passed outlives the server.
 
 #include "src/node/upkeep/retention.h"
-#include "src/node/work/routes.h"
+#include "src/node/jobs/routes.h"
 
 namespace kraken::admin {
 
-void add_retention_routes(http::Router& router, jobs::Runner& runner, tasks::Retention& retention);
+void add_retention_routes(http::Router& router, jobs::Runner& runner, upkeep::Retention& retention);
 
 }  // namespace kraken::admin

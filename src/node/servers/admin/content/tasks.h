@@ -7,9 +7,9 @@
 
 #include "http/router.h"
 #include "src/node/metadata/client.h"
-#include "src/node/work/runner.h"
+#include "src/node/jobs/runner.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 class BackendRepair;
 }
 
@@ -19,7 +19,7 @@ struct TaskDeps {
   metadata::Client* metadata = nullptr;
   /// The backend that a task of write-back is for; empty: none. Empty function: there are no backends.
   std::function<std::string(const metadata::state::TaskRow&)> backend_of = {};
-  tasks::BackendRepair* repair = nullptr;
+  upkeep::BackendRepair* repair = nullptr;
   jobs::Runner* runner = nullptr;
 };
 

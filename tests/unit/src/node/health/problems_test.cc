@@ -5,14 +5,14 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace kraken::admin {
+namespace kraken::health {
 namespace {
 
 using testing::HasSubstr;
 
 NodeStatus node(const char* label) {
   return {.label = label, .up = true, .ready = true, .peers = {{.label = "x", .up = true}}};
-}
+}  // namespace kraken::health
 
 ClusterStatus whole() { return {.nodes = {node("a"), node("b"), node("c")}}; }
 

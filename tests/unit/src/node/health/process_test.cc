@@ -7,7 +7,7 @@
 #include "src/base/metrics.h"
 #include "tests/unit/http/http_fixture.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 namespace {
 
 using http::RawClient;
@@ -26,7 +26,7 @@ TEST_F(Process, WithoutChecksItIsAliveAndReady) {
     EXPECT_EQ(200, reply.status) << path;
     EXPECT_EQ("OK\n", reply.body) << path;
   }
-}
+}  // namespace kraken::health
 
 TEST_F(Process, NotReadySaysWhatItWaitsForAndStaysAlive) {
   Health health;

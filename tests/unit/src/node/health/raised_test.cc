@@ -8,14 +8,14 @@
 #include "src/node/health/problems.h"
 #include "tests/unit/clocks.h"
 
-namespace kraken::admin {
+namespace kraken::health {
 namespace {
 
 Strings raised_texts() {
   Strings texts;
   for (const RaisedProblem& problem : raised_problems()) texts.push_back(problem.text);
   return texts;
-}
+}  // namespace kraken::health
 
 TEST(RaisedProblem, EndsWhenItIsResolvedOrExpiresOrItsReporterGoes) {
   kraken::test::SteppedClock clock;

@@ -12,7 +12,7 @@
 #include "storage/kv/memory/memory_store.h"
 #include "tests/unit/http/http_fixture.h"
 
-namespace kraken::admin {
+namespace kraken::offline {
 namespace {
 
 using kv::Family;
@@ -43,7 +43,7 @@ void fill(kv::MemoryStore& store) {
       group::found_cluster(group::Incarnation::random(), founder, 128, 3, {{.node = {.label = "origin1", .host = "h", .port = 1}, .incarnation = founder}});
   batch.put(Family::kRaft, group::system_copy_key(), group::encode(system));
   ASSERT_TRUE(store.write(batch, kv::Durability::kSynced));
-}
+}  // namespace kraken::offline
 
 class Inspect : public testing::Test {
  protected:

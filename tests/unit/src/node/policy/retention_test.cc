@@ -28,7 +28,7 @@ class Reviews : public ::testing::Test, public test::Cluster {
       tags[i].tag = TagName::parse(fmt::format("t{}", i)).value();
       tags[i].row.provenance.origin = metadata::state::Origin::kPushed;
     }
-    return tasks::RetentionRules::from(snapshot)
+    return upkeep::RetentionRules::from(snapshot)
         .reviewed_at(now)
         .tags_to_go(Repository::parse(repository).value(), tags, {}, {}, [](const TagName&) { return false; })
         .size();

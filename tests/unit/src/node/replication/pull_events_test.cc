@@ -12,7 +12,7 @@
 #include "tests/unit/src/node/policy/snapshots.h"
 #include "tests/unit/src/registry/oci/http_harness.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 namespace {
 
 using namespace std::chrono_literals;
@@ -176,4 +176,4 @@ TEST(Event, TheRequestHasGoldenBytes) {
 }
 
 }  // namespace
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -7,7 +7,7 @@
 #include "src/node/replication/remotes.h"
 #include "tests/unit/src/node/policy/snapshots.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 namespace {
 
 using ::testing::ElementsAre;
@@ -100,4 +100,4 @@ TEST(WebhookRouting, KeepsTheRequestInTheTaskWhateverTheClientSent) {
 }
 
 }  // namespace
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -6,7 +6,7 @@
 
 #include "src/net/manual_clock.h"
 
-namespace kraken::remotes {
+namespace kraken::replication {
 namespace {
 
 using namespace std::chrono_literals;
@@ -63,4 +63,4 @@ TEST_F(WaitingTest, ForgetsATaskThatAnotherLeaderHasTakenOver) {
 }
 
 }  // namespace
-}  // namespace kraken::remotes
+}  // namespace kraken::replication

@@ -229,8 +229,8 @@ TEST_F(QuotasTest, UntaggedBytesAreWhatDeletingThemFrees) {
   push_index({"old", "kept"}, tag());
   push_index({"new", "kept"}, tag());
   const std::uint64_t before = stored();
-  EXPECT_EQ(run(tasks::untagged_bytes(client_, repository(), MonotonicTime::max())).value(), 4U);
-  ASSERT_TRUE(run(tasks::delete_untagged(*catalog_, repository(), [](const Digest&) { return Result<>(); })));
+  EXPECT_EQ(run(upkeep::untagged_bytes(client_, repository(), MonotonicTime::max())).value(), 4U);
+  ASSERT_TRUE(run(upkeep::delete_untagged(*catalog_, repository(), [](const Digest&) { return Result<>(); })));
   EXPECT_EQ(stored(), before - 4);
 }
 
@@ -245,7 +245,7 @@ TEST_F(QuotasTest, ASignatureGoesWithItsUntaggedImage) {
   const Digest old = push_index({"old"}, tag());
   const Digest signature = sign("of the platform", Digest::of(image("old")));
   sign("of the tagged index", push_index({"new"}, tag()));
-  const auto going = run(tasks::find_untagged(client_, repository(), metadata::Read::kLinearizable)).value().value();
+  const auto going = run(upkeep::find_untagged(client_, repository(), metadata::Read::kLinearizable)).value().value();
   EXPECT_EQ(going.images, std::vector{old});
   EXPECT_EQ(going.manifests, (std::set{old, Digest::of(image("old")), signature}));
 }

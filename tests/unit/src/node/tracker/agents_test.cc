@@ -86,7 +86,7 @@ TEST(Agents, ForgetStoppedOnesFirstAtTheLimit) {
   }
   const auto records = agents.records();
   const auto count = [&](const std::string& name) {
-    return std::ranges::count(records, name, &admin::FleetAgent::name);
+    return std::ranges::count(records, name, &health::FleetAgent::name);
   };
   EXPECT_LE(records.size(), Agents::kMost);
   EXPECT_TRUE(agents.is_full());

@@ -14,7 +14,7 @@ namespace kraken::tracker {
 namespace {
 
 using namespace std::chrono_literals;
-using admin::AgentCounts;
+using health::AgentCounts;
 using testing::ElementsAre;
 
 constexpr const char* kNobody = R"({"agents": []})";

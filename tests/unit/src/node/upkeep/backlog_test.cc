@@ -8,7 +8,7 @@
 #include "src/net/manual_clock.h"
 #include "tests/unit/src/node/metadata/fake_port.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 using namespace std::chrono_literals;
@@ -50,4 +50,4 @@ TEST(BacklogRetries, ACancelledPageWaitsLikeAnyFailure) {
 }
 
 }  // namespace
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

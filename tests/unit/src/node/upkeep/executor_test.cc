@@ -6,7 +6,7 @@
 
 #include "tests/unit/src/node/blobs/cluster.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 using blobs::test::Cluster;
@@ -239,4 +239,4 @@ TEST_F(ExecutorTest, ADeletedBlobGoesWithItsFilesWhenNobodyCanStillCountOnIt) {
 }
 
 }  // namespace
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

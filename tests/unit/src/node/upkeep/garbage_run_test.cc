@@ -9,7 +9,7 @@
 
 #include "tests/unit/src/node/metadata/fake_port.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 using namespace std::chrono_literals;
@@ -116,4 +116,4 @@ TEST_F(GarbageRun, ATaskThatWasPutOffHoldsUpNothingWhoseGraceIsOver) {
 }
 
 }  // namespace
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

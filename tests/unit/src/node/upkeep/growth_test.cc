@@ -17,7 +17,7 @@
 #include "storage/backend/backends.h"
 #include "tests/unit/src/node/metadata/fake_port.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 namespace state = metadata::state;
@@ -296,4 +296,4 @@ TEST_F(Growth, ARevocationOfUnknownCertificatesNeedsALifetime) {
 }
 
 }  // namespace
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

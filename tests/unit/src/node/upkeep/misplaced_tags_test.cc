@@ -6,7 +6,7 @@
 #include "src/net/manual_clock.h"
 #include "tests/unit/src/node/metadata/fake_port.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 class MisplacedTagsTest : public testing::Test {
@@ -47,4 +47,4 @@ TEST_F(MisplacedTagsTest, ANewTagCountsWithinThreeSeconds) {
 }
 
 }  // namespace
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

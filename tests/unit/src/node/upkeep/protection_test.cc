@@ -4,7 +4,7 @@
 
 #include "tests/unit/src/node/policy/snapshots.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 TEST(Protection, IsOfTheWholeTagAndAddsUpOverTheRules) {
@@ -27,4 +27,4 @@ TEST(Protection, IsOfTheWholeTagAndAddsUpOverTheRules) {
 }
 
 }  // namespace
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

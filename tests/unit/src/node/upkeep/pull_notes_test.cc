@@ -9,7 +9,7 @@
 
 #include "tests/unit/src/node/metadata/fake_port.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 using namespace std::chrono_literals;
@@ -105,4 +105,4 @@ TEST_F(PullNotesTest, AStopWritesWhatWaits) {
 }
 
 }  // namespace
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

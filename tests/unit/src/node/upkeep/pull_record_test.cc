@@ -7,7 +7,7 @@
 #include "src/net/manual_clock.h"
 #include "tests/unit/src/node/metadata/fake_port.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 using namespace std::chrono_literals;
@@ -108,4 +108,4 @@ TEST_F(PullRecordTest, PullsWaitOutAnOutageAsFarAsTheyFit) {
 }
 
 }  // namespace
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

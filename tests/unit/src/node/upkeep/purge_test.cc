@@ -6,7 +6,7 @@
 #include "tests/unit/src/node/blobs/cluster.h"
 #include "tests/unit/storage/backend/testfs_server.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 std::vector<std::string> foreign_backends() {
@@ -129,4 +129,4 @@ TEST_F(PurgeTest, AnOperatorMayNameTheOwner) {
 }
 
 }  // namespace
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

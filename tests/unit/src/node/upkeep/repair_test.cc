@@ -6,7 +6,7 @@
 
 #include "tests/unit/src/node/blobs/cluster.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 using blobs::test::Cluster;
@@ -414,4 +414,4 @@ TEST_F(RepairTest, AShardOfAnotherLeaderIsLeftAlone) {
 }
 
 }  // namespace
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

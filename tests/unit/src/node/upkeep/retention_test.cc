@@ -16,7 +16,7 @@
 #include "tests/unit/src/node/metadata/fake_port.h"
 #include "tests/unit/src/node/policy/snapshots.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 using metadata::state::PutManifest;
@@ -317,4 +317,4 @@ TEST_F(RetentionTest, AProtectedTagKeepsWhatItReaches) {
 }
 
 }  // namespace
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -9,7 +9,7 @@
 #include "tests/unit/src/node/blobs/cluster.h"
 #include "tests/unit/storage/backend/testfs_server.h"
 
-namespace kraken::tasks {
+namespace kraken::upkeep {
 namespace {
 
 using blobs::test::Cluster;
@@ -235,4 +235,4 @@ TEST_F(WriteBackTest, WrongBytesInTheBackendAreNoBlobAndNo404) {
 }
 
 }  // namespace
-}  // namespace kraken::tasks
+}  // namespace kraken::upkeep

@@ -1,4 +1,4 @@
-#include "src/node/work/leadership.h"
+#include "src/node/jobs/leadership.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

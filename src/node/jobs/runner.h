@@ -4,7 +4,7 @@
 // before the references go.
 
 #include "src/net/workers.h"
-#include "src/node/work/run.h"
+#include "src/node/jobs/run.h"
 
 namespace kraken::jobs {
 

@@ -1,4 +1,4 @@
-#include "src/node/work/routes.h"
+#include "src/node/jobs/routes.h"
 
 #include <algorithm>
 

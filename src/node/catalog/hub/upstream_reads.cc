@@ -1,4 +1,4 @@
-#include "src/node/catalog/import/upstream_reads.h"
+#include "src/node/catalog/hub/upstream_reads.h"
 
 namespace kraken::hub {
 

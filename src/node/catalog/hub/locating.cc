@@ -1,6 +1,6 @@
 // Finds the commit and the path under which a hub has a blob.
 
-#include "src/node/catalog/import/importer.h"
+#include "src/node/catalog/hub/importer.h"
 #include "src/registry/hub/names.h"
 
 namespace kraken::hub {

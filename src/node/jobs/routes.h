@@ -2,7 +2,7 @@
 // Jobs over HTTP (docs/reference/http-api.md). Threads: any loop. What is passed outlives the server.
 
 #include "http/router.h"
-#include "src/node/work/scheduler.h"
+#include "src/node/jobs/scheduler.h"
 
 namespace kraken::jobs {
 

@@ -1,4 +1,4 @@
-#include "src/node/catalog/import/importer.h"
+#include "src/node/catalog/hub/importer.h"
 
 #include "src/net/deadline.h"
 #include "src/node/metadata/lost.h"

@@ -4,7 +4,7 @@
 
 #include "src/base/backoff.h"
 #include "src/net/loop.h"
-#include "src/node/work/scheduler.h"
+#include "src/node/jobs/scheduler.h"
 #include "tests/unit/clocks.h"
 #include "tests/unit/src/node/metadata/fake_port.h"
 

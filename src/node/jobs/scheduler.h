@@ -7,8 +7,8 @@
 #include <deque>
 
 #include "src/node/metadata/setting_kinds.h"
-#include "src/node/work/leadership.h"
-#include "src/node/work/runner.h"
+#include "src/node/jobs/leadership.h"
+#include "src/node/jobs/runner.h"
 
 namespace kraken::jobs {
 

@@ -1,4 +1,4 @@
-#include "src/node/work/run.h"
+#include "src/node/jobs/run.h"
 
 #include <nlohmann/json.hpp>
 

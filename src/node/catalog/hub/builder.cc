@@ -1,4 +1,4 @@
-#include "src/node/catalog/import/builder.h"
+#include "src/node/catalog/hub/builder.h"
 
 #include <fmt/ranges.h>
 

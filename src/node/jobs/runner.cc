@@ -1,4 +1,4 @@
-#include "src/node/work/runner.h"
+#include "src/node/jobs/runner.h"
 
 #include <algorithm>
 

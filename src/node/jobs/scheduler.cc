@@ -1,4 +1,4 @@
-#include "src/node/work/scheduler.h"
+#include "src/node/jobs/scheduler.h"
 
 #include "src/base/backoff.h"
 #include "src/base/log.h"

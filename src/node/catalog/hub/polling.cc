@@ -3,7 +3,7 @@
 #include "src/base/log.h"
 #include "src/base/number.h"
 #include "src/net/deadline.h"
-#include "src/node/catalog/import/importer.h"
+#include "src/node/catalog/hub/importer.h"
 #include "src/node/catalog/lookup.h"
 #include "src/node/metadata/client_ask.h"
 #include "src/registry/hub/names.h"

@@ -1,0 +1,2 @@
+kraken_unit_test(unit_src_node_jobs THREADS SOURCES jobs_test.cc leadership_test.cc DEPS kraken_src_node_jobs)
+kraken_unit_test(unit_src_node_workers THREADS SOURCES node_workers_test.cc DEPS kraken_src_node)

@@ -1,2 +1,0 @@
-kraken_unit_test(unit_src_node_work THREADS SOURCES jobs_test.cc leadership_test.cc DEPS kraken_src_node_work)
-kraken_unit_test(unit_src_node_workers THREADS SOURCES node_workers_test.cc DEPS kraken_src_node)
