@@ -2,23 +2,26 @@
 
 set -euo pipefail
 KRAKEN_ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+source "$KRAKEN_ROOT/scripts/toolchain.sh"
 
-# Everything comes from Debian 12. What each is for: docs/design/architecture.md, "Dependencies".
+# All libraries come from Debian 12. What each is for: docs/design/architecture.md, "Dependencies".
 KRAKEN_BUILD_PACKAGES=(
-  clang-19 lld-19 cmake ninja-build ccache pkg-config git python3 ca-certificates
+  binutils mold make ninja-build ccache pkg-config git ca-certificates libc6-dev
   libboost1.81-dev libboost-url1.81-dev librocksdb-dev libsnappy-dev libbz2-dev liblz4-dev libzstd-dev zlib1g-dev libisal-dev libssl-dev
   nlohmann-json3-dev libxxhash-dev libmurmurhash-dev protobuf-compiler libprotobuf-dev libyaml-cpp-dev libpugixml-dev
   libspdlog-dev libfmt-dev libcli11-dev prometheus-cpp-dev libcivetweb-dev libre2-dev libpsl-dev libjemalloc-dev
-  libmariadb-dev libsqlite3-dev libtomlplusplus-dev libnghttp2-dev
+  libmariadb-dev libsqlite3-dev libtomlplusplus-dev libnghttp2-dev libarchive-dev
 )
-# Also for optimised and instrumented builds, simulators and benchmarks.
-KRAKEN_PACKAGES=("${KRAKEN_BUILD_PACKAGES[@]}" llvm-19 libclang-rt-19-dev libgtest-dev libgmock-dev curl skopeo zstd iproute2)
+# Also for optimised builds, simulators and benchmarks.
+KRAKEN_PACKAGES=("${KRAKEN_BUILD_PACKAGES[@]}" libgtest-dev libgmock-dev curl skopeo zstd iproute2)
+# For sanitizers, fuzzers and coverage.
+KRAKEN_CLANG_PACKAGES=(clang-22 libclang-rt-22-dev llvm-22)
 # For scripts/test without options.
 KRAKEN_RUNNER_PACKAGES=(libgtest-dev libgmock-dev rocksdb-tools)
 # For scripts/test --all.
 KRAKEN_TEST_PACKAGES=("${KRAKEN_RUNNER_PACKAGES[@]}" tinyproxy-bin libnss-wrapper redis-tools mariadb-server-core mariadb-client-core)
-# For scripts/test --full: linters, a browser, Prometheus, and the tools that build and test packages.
-KRAKEN_CHECK_PACKAGES=(clang-format-19 clang-tidy-19 debhelper rpm patchelf lintian systemd systemd-container dbus
+# For scripts/test --full: sanitizers, linters, a browser, Prometheus, and the tools that build and test packages.
+KRAKEN_CHECK_PACKAGES=("${KRAKEN_CLANG_PACKAGES[@]}" clang-format-22 clang-tidy-22 debhelper rpm patchelf lintian systemd systemd-container dbus
   shellcheck fish zsh openssh-server sudo nginx libnginx-mod-stream chromium chromium-driver fonts-inter-variable prometheus)
 # For scripts/test --long: container runtimes, and the contents of stand-in images.
 KRAKEN_LONG_PACKAGES=(docker.io containerd podman runc containernetworking-plugins iptables busybox-static debootstrap)
@@ -66,7 +69,7 @@ install_packages() {
   [ "${#missing[@]}" -eq 0 ] && return 0
   grep -qsx 'VERSION_CODENAME=bookworm' /etc/os-release || die "Kraken builds on Debian 12. On this system, build its packages in a container:
   podman build --file packaging/Containerfile --output dist .     (or docker build)
-They run on any Linux with glibc 2.34; see docs/start/install.md. To run the quickstart with the unpacked tarball and skopeo:
+They run on any Linux with glibc 2.34; see docs/start/install.md. To run the quickstart with the unpacked tarball, skopeo and Python 3.15:
   python3 scripts/quickstart.py --kraken DIRECTORY/bin/kraken --folder .quickstart"
   command -v apt-get >/dev/null || die "these Debian 12 packages are missing and there is no apt-get to install them: ${missing[*]}"
   [ "$(id -u)" -eq 0 ] || command -v sudo >/dev/null || die "these packages are missing: ${missing[*]}; as root, run: apt-get install ${missing[*]}"
@@ -90,8 +93,9 @@ They run on any Linux with glibc 2.34; see docs/start/install.md. To run the qui
 use_python() {
   local venv=$KRAKEN_ROOT/build/venv python
   python=python$(<"$KRAKEN_ROOT/.python-version")
+  use_toolchain python
   if [ ! -x "$venv/bin/$python" ]; then
-    (cd "$KRAKEN_ROOT" && "$python" -m venv --clear "$venv") || die "tests and benchmarks need $python with its venv module; install it and run this again"
+    "$(realpath "$KRAKEN_TOOLCHAIN/bin/python3")" -m venv --clear "$venv" || die "tests and benchmarks need $python with its venv module; install it and run this again"
   fi
   PATH=$venv/bin:$PATH
   [ $# -eq 0 ] || python3 -m pip install --quiet --disable-pip-version-check --group "$KRAKEN_ROOT/pyproject.toml:$1" >&2 ||
@@ -115,9 +119,16 @@ select_quick_build() {
 # configure PRESET [-DOPTION=VALUE...]: configures build/PRESET. The preset quick is a less optimised release in the same directory; an
 # optimised build that is already there stays optimised.
 configure() {
-  local preset=$1 output
+  local preset=$1 output status=0
+  use_toolchain
   if [ "$preset" = quick ] && release_is_optimised; then preset=release; fi
-  output=$(cmake -S "$KRAKEN_ROOT" --preset "$preset" "${@:2}" 2>&1) || { say "$output"; die "cmake --preset $preset failed"; }
+  output=$(cmake -S "$KRAKEN_ROOT" --preset "$preset" "${@:2}" 2>&1) || status=$?
+  # When the compiler has changed, CMake starts over without the preset's variables, which would turn the release into an unoptimised build.
+  if [[ $output = *"require your cache to be deleted"* ]]; then
+    status=0
+    output=$(cmake -S "$KRAKEN_ROOT" --preset "$preset" --fresh "${@:2}" 2>&1) || status=$?
+  fi
+  [ "$status" -eq 0 ] || { say "$output"; die "cmake --preset $preset failed"; }
 }
 
 # build PRESET [-DOPTION=VALUE...] [TARGET...]
@@ -128,6 +139,7 @@ build() {
     options+=("$1")
     shift
   done
+  use_toolchain
   local free_kb
   free_kb=$(df -Pk "$KRAKEN_ROOT" | awk 'NR==2 {print $4}')
   [ "$free_kb" -gt 3000000 ] || die "only $((free_kb / 1024)) MB are free under $KRAKEN_ROOT; a build needs 3 GB: free some and run this again"

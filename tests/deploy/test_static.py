@@ -20,7 +20,8 @@ def helm(verb, values, *options):
 def test_the_scripts_pass_shellcheck():
     scripts = [path for path in (ROOT / "examples/distributed").rglob("*.sh") if path.parent.name != "state"]
     assert len(scripts) > 10
-    subprocess.run(["shellcheck", "--external-sources", *scripts, ROOT / "packaging/install_agent.sh", ROOT / "packaging/setup"], check=True)
+    scripts += [ROOT / name for name in ("packaging/install_agent.sh", "packaging/setup", "scripts/toolchain.sh")]
+    subprocess.run(["shellcheck", "--external-sources", *scripts], check=True)
 
 
 def test_the_chart_passes_helm_lint():
