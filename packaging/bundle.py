@@ -3,7 +3,8 @@
 
 usage: bundle.py [--sysroot ARM64_ROOT] PREFIX       PREFIX/bin/kraken exists; patchelf(1) is installed
 
-The result runs on glibc 2.34 or later. glibc and libgcc stay the host's: they belong to the kernel and the name service there. bundle.py --host-libraries PREFIX prints the files that are left out.
+The result runs on glibc 2.34 or later. glibc stays the host's, because it belongs to the kernel and the name service there.
+bundle.py --host-libraries PREFIX prints the files that are left out.
 """
 import argparse
 import glob
@@ -12,22 +13,33 @@ import platform
 import re
 import shutil
 import subprocess
+from pathlib import Path
 
-GLIBC = re.compile(r"^(ld-linux.*|lib(c|m|dl|rt|pthread|resolv|gcc_s))\.so\.\d+$")
+GLIBC = re.compile(r"^(ld-linux.*|lib(c|m|dl|rt|pthread|resolv))\.so\.\d+$")
 GLIBC_MINOR_MAX = 34
 COMPAT = "libkraken-compat.so"
-COMPAT_SYMBOLS = {"arc4random", "arc4random_buf"}
+COMPAT_SYMBOLS = {"arc4random_buf"}
+# These come from the compiler, and all other libraries from Debian. The host's libgcc_s would not do: std::format needs GCC 13's.
+GCC_LIBRARIES = ("libstdc++.so.6", "libgcc_s.so.1")
 
 
-def libraries(binary: str, sysroot: str) -> dict[str, str]:
-    """Name and path of every library that the loader takes for it, here or in the sysroot."""
-    # Debian's come before those that a newer compiler has registered with the loader.
-    native = ["env", f"LD_LIBRARY_PATH=/lib/{platform.machine()}-linux-gnu", "ldd"]
-    trace = ["qemu-aarch64", "-L", sysroot, "-E", "LD_TRACE_LOADED_OBJECTS=1"] if sysroot else native
-    said = subprocess.run([*trace, binary], check=True, stdout=subprocess.PIPE, text=True).stdout
+def cpu(sysroot: str) -> str:
+    return "aarch64" if sysroot else platform.machine()
+
+
+def libraries(prefix: str, sysroot: str) -> dict[str, str]:
+    """Name and path of every library that the loader takes for PREFIX/bin/kraken, here or in the sysroot."""
+    binary = os.path.join(prefix, "bin", "kraken")
+    # What is bundled already comes first. Debian's libraries come before any that this host has registered with the loader.
+    search = f"LD_LIBRARY_PATH={os.path.abspath(prefix)}/lib/kraken:/lib/{cpu(sysroot)}-linux-gnu"
+    trace = ["qemu-aarch64", "-L", sysroot, "-E", search, "-E", "LD_TRACE_LOADED_OBJECTS=1"] if sysroot else ["env", search, "ldd"]
+    said = subprocess.run([*trace, binary], check=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True).stdout
     missing = re.findall(r"(\S+) => not found", said)
     if missing:
-        raise SystemExit(f"bundle.py: {binary} needs {', '.join(missing)}, which this host lacks")
+        raise SystemExit(f"bundle.py: {binary} needs {', '.join(missing)}, which this host lacks; run scripts/setup")
+    too_new = sorted(set(re.findall(r"version `(\S+)' not found", said)))
+    if too_new:
+        raise SystemExit(f"bundle.py: {binary} needs {', '.join(too_new)}, which the bundled libraries lack; put the g++ that built it on PATH")
     return {os.path.basename(name): path for name, path in re.findall(r"^\s*(\S+)(?: => (\S+))? \(0x", said, re.MULTILINE) if path} | {
         os.path.basename(path): path for path in re.findall(r"^\s*(/\S+) \(0x", said, re.MULTILINE)}
 
@@ -36,8 +48,8 @@ def lower_glibc(path: str) -> bool:
     """Drops the file's need for a newer glibc. Returns whether it needs COMPAT instead."""
     symbols = subprocess.check_output(["readelf", "--wide", "--dyn-syms", path], text=True)
     newer = {name for name, minor in re.findall(r"UND (\w+)@GLIBC_2\.(\d+)", symbols) if int(minor) > GLIBC_MINOR_MAX}
-    if newer - COMPAT_SYMBOLS:
-        raise SystemExit(f"bundle.py: {path} needs {', '.join(sorted(newer - COMPAT_SYMBOLS))}, which glibc 2.{GLIBC_MINOR_MAX} lacks")
+    if lacking := ", ".join(sorted(newer - COMPAT_SYMBOLS)):
+        raise SystemExit(f"bundle.py: {path} needs {lacking}, which glibc 2.{GLIBC_MINOR_MAX} lacks; add it to glibc_compat.c and COMPAT_SYMBOLS")
     if not newer:
         return False
     # The loader checks each required version, used or not. Those that are too new become copies of the oldest.
@@ -78,15 +90,38 @@ def debian_file(link: str, owners: dict[str, str]) -> str:
     raise SystemExit(f"bundle.py: {link} is from no Debian package; build in a container with packaging/Containerfile")
 
 
+def copy_gcc_libraries(folder: str, copyrights: str, sysroot: str) -> None:
+    """Debian's C++ libraries load these copies too, since a newer libstdc++ serves programs that were built for an older one."""
+    for name in GCC_LIBRARIES:
+        if sysroot:
+            original = f"{sysroot}/usr/lib/aarch64-linux-gnu/{name}"
+        else:
+            original = subprocess.check_output(["g++", f"-print-file-name={name}"], text=True).strip()
+        copy = os.path.join(folder, name)
+        subprocess.run([f"{cpu(sysroot)}-linux-gnu-strip", "--strip-unneeded", "--remove-section=.comment", "-o", copy, original], check=True)
+        os.chmod(copy, 0o644)
+        relocate(copy, "$ORIGIN")
+    texts = (Path(__file__).with_name("gcc.copyright"), Path("/usr/share/common-licenses/GPL-3"))
+    Path(copyrights, "gcc").write_bytes(b"\n".join(path.read_bytes() for path in texts))
+
+
 def bundle(prefix: str, sysroot: str) -> None:
     binary = os.path.join(prefix, "bin", "kraken")
     folder = os.path.join(prefix, "lib", "kraken")
     copyrights = os.path.join(prefix, "share", "doc", "kraken", "libraries")
-    needed, owners = libraries(binary, sysroot), library_owners(sysroot)
+    owners = library_owners(sysroot)
     os.makedirs(folder, exist_ok=True)
     os.makedirs(copyrights, exist_ok=True)
-    for name, path in sorted(needed.items()):
-        if GLIBC.match(name):
+    copy_gcc_libraries(folder, copyrights, sysroot)
+    # Before the trace, so that a run path to the compiler's directory cannot lead the loader there.
+    relocate(binary, "$ORIGIN/../lib/kraken")
+    source, compat = os.path.join(os.path.dirname(__file__), "glibc_compat.c"), os.path.join(folder, COMPAT)
+    compiler = ["clang-22", "--target=aarch64-linux-gnu", f"--sysroot={sysroot}"] if sysroot else ["gcc"]
+    subprocess.run([*compiler, "-shared", "-fPIC", "-O2", "-s", "-Wl,-z,relro,-z,now", "-o", compat, source], check=True)
+    os.chmod(compat, 0o644)
+    relocate(compat, "$ORIGIN")
+    for name, path in sorted(libraries(prefix, sysroot).items()):
+        if GLIBC.match(name) or name in (*GCC_LIBRARIES, COMPAT):
             continue
         original, copy = debian_file(sysroot + path, owners), os.path.join(folder, name)
         owner = owners[os.path.basename(original)]
@@ -94,11 +129,6 @@ def bundle(prefix: str, sysroot: str) -> None:
         shutil.copyfile(original, copy)
         os.chmod(copy, 0o644)
         relocate(copy, "$ORIGIN")
-    relocate(binary, "$ORIGIN/../lib/kraken")
-    source, compat = os.path.join(os.path.dirname(__file__), "glibc_compat.c"), os.path.join(folder, COMPAT)
-    target = ["--target=aarch64-linux-gnu", f"--sysroot={sysroot}"] if sysroot else []
-    subprocess.run(["clang-19", *target, "-shared", "-fPIC", "-O2", "-s", "-Wl,-z,relro,-z,now", "-o", compat, source], check=True)
-    os.chmod(compat, 0o644)
 
 
 def main() -> None:
@@ -108,7 +138,7 @@ def main() -> None:
     parser.add_argument("prefix")
     options = parser.parse_args()
     if options.host_libraries:
-        for name, path in sorted(libraries(os.path.join(options.prefix, "bin", "kraken"), options.sysroot).items()):
+        for name, path in sorted(libraries(options.prefix, options.sysroot).items()):
             if GLIBC.match(name):
                 print(path)
     else:

@@ -1,7 +1,6 @@
-// What Debian 12's libstdc++ and libcrypt take from glibc 2.36. bundle.py adds it, so that they run on glibc 2.34.
+// What Debian 12's libarchive and libcrypt take from glibc 2.36. bundle.py adds it, so that they run on glibc 2.34.
 
 #include <errno.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <sys/random.h>
 
@@ -11,10 +10,4 @@ void arc4random_buf(void* buffer, size_t size) {
     if (count < 0 && errno != EINTR) abort();
     if (count > 0) done += (size_t)count;
   }
-}
-
-uint32_t arc4random(void) {
-  uint32_t value;
-  arc4random_buf(&value, sizeof value);
-  return value;
 }

@@ -12,7 +12,7 @@ Release: 1
 Summary: Peer-to-peer container image registry
 License: Unspecified
 AutoReqProv: no
-Requires: libc.so.6(GLIBC_2.34)(64bit), libgcc_s.so.1()(64bit), systemd
+Requires: libc.so.6(GLIBC_2.34)(64bit), systemd
 Recommends: ca-certificates, /usr/bin/igzip
 
 %description

@@ -16,7 +16,7 @@ pytestmark = [pytest.mark.long, pytest.mark.timeout(1200)]
 
 @pytest.mark.needs("rpm", "busybox")
 def test_the_rpm_runs_on_glibc_2_34_and_finds_red_hats_cas(sandbox, build):
-    prefix = conda.install("sysroot_linux-64=2.34", "libgcc").parent
+    prefix = conda.install("sysroot_linux-64=2.34").parent
     hello_image(sandbox.directory / "root/image")
     pem = certificate(str(sandbox.directory), "upstream", "127.0.0.9", days=2)
     serve = f"from tests.support.harness.upstream import *; Upstream('127.0.0.9', 443, '{pem}').image('v1', [b'layer']); time.sleep(600)"
@@ -25,7 +25,7 @@ def test_the_rpm_runs_on_glibc_2_34_and_finds_red_hats_cas(sandbox, build):
     sandbox.run(f"""{ROOT}/scripts/package rpm --build {build} --to .
         rpm --root $PWD/root --install --nodeps --noscripts kraken-*.rpm
         cd root; mkdir -p lib64 proc dev tmp; mount -t proc proc proc; mount --bind /dev dev
-        cp {prefix}/*/sysroot/lib64/{{ld-linux*,libc.so.6,libm.so.6,libpthread.so.0}} {prefix}/lib/libgcc_s.so.1 lib64
+        cp {prefix}/*/sysroot/lib64/{{ld-linux*,libc.so.6,libdl.so.2,libm.so.6,libpthread.so.0}} lib64
         install -D {pem}.crt etc/pki/tls/certs/ca-bundle.crt
         test -e usr/share/kraken/helm/Chart.yaml -a -e usr/share/kraken/distributed/compose.yaml""")
     assert "version 2.34" in sandbox.run("chroot root /lib64/libc.so.6")

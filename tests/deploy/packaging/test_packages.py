@@ -103,7 +103,7 @@ def running(root: Root, *words: str, user: int = 0) -> Iterator[None]:
 def copy_scripts(root: Root) -> None:
     """What of a checkout `scripts/install --package` is."""
     os.makedirs(root.path("src/scripts"))
-    for name in ("install", "lib.sh"):
+    for name in ("install", "lib.sh", "toolchain.sh"):
         shutil.copy(f"{ROOT}/scripts/{name}", root.path(f"src/scripts/{name}"))
 
 
@@ -122,6 +122,7 @@ def test_the_debian_package_keeps_the_rules(work: str) -> None:
     found = subprocess.run(["lintian", "--allow-root", "--fail-on", "error,warning", deb],
                            check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     assert found.returncode == 0, found.stdout
+    assert glob.glob(f"{work}/dist/kraken-dbgsym_*.deb"), "dh_strip keeps the debug symbols only of a binary that was linked with --build-id"
     # What the manual lists is what the package asks for.
     listed = re.search(r"<!-- depends -->\n`([^`]*)`", read(os.path.join(ROOT, "docs", "start", "install.md")))
     depends = subprocess.run(["dpkg-deb", "-f", deb, "Depends"], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
@@ -273,6 +274,9 @@ def test_the_tarball_runs_wherever_it_is_put(work: str) -> None:
         tar.extractall(folder, filter="fully_trusted")
     top = the_only(f"{folder}/kraken-*")
     host = subprocess.run([sys.executable, f"{ROOT}/packaging/bundle.py", "--host-libraries", top], check=True, stdout=subprocess.PIPE, text=True).stdout
+    assert not re.search(r"libstdc|libgcc", host), "this host's copies would hide that the package lacks them"
+    assert "GCC RUNTIME LIBRARY EXCEPTION" in read(f"{top}/share/doc/kraken/libraries/gcc")
+    assert os.path.getsize(f"{top}/lib/kraken/libstdc++.so.6") < 5_000_000, "it is stripped"
     for path in host.split():
         os.makedirs(os.path.dirname(folder + path), exist_ok=True)
         shutil.copyfile(path, folder + path)
