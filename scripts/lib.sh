@@ -10,7 +10,7 @@ KRAKEN_BUILD_PACKAGES=(
   libboost1.81-dev libboost-url1.81-dev librocksdb-dev libsnappy-dev libbz2-dev liblz4-dev libzstd-dev zlib1g-dev libisal-dev libssl-dev
   nlohmann-json3-dev libxxhash-dev libmurmurhash-dev protobuf-compiler libprotobuf-dev libyaml-cpp-dev libpugixml-dev
   libspdlog-dev libfmt-dev libcli11-dev prometheus-cpp-dev libcivetweb-dev libre2-dev libpsl-dev libjemalloc-dev
-  libmariadb-dev libsqlite3-dev libtomlplusplus-dev libnghttp2-dev libarchive-dev
+  libmariadb-dev libsqlite3-dev libtomlplusplus-dev libnghttp2-dev libarchive-dev libacl1-dev liblzma-dev
 )
 # Also for optimised builds, simulators and benchmarks.
 KRAKEN_PACKAGES=("${KRAKEN_BUILD_PACKAGES[@]}" libgtest-dev libgmock-dev curl skopeo zstd iproute2)
