@@ -88,7 +88,7 @@ net::Task<void> Blobs::cache(content::Checked blob) {
   KR_CO_CHECK(co_await fetch(blob.permit.name(), digest));
   KR_CO_CHECK(co_await small_.wait_kept(digest));
   if (!storage_.cached_bytes(digest))
-    co_return fail(Code::kDiskFull, "blob {} does not fit in the agent's cache", digest.str());
+    co_return fail(Code::kDiskFull, "blob {} does not fit in the agent's cache", digest);
   co_return Result<>{};
 }
 
@@ -103,7 +103,7 @@ net::Task<std::uint64_t> Blobs::stat(content::Checked blob) {
   KR_CO_CHECK(co_await named_.check(permit.name(), digest));
   if (const auto bytes = storage_.cached_bytes(digest)) co_return *bytes;
   KR_CO_TRY(const auto info, co_await cluster_.describe_when_known(permit.name(), digest, HashQuery::kNone));
-  if (info.swarm() != digest) co_return fail(Code::kNotFound, "blob {} is still being pushed", digest.str());
+  if (info.swarm() != digest) co_return fail(Code::kNotFound, "blob {} is still being pushed", digest);
   co_return info.metainfo.length;
 }
 
@@ -113,7 +113,7 @@ net::Task<content::SourcePtr> Blobs::open(content::Checked checked, content::Rea
     if (permit.scope() != content::Permit::Scope::kCluster) KR_CO_CHECK(co_await named_.check(permit.name(), digest));
     BlobRequest request{permit.name(), digest};
     KR_CO_TRY(OpenedBlob here, co_await providers_.open_here(request));
-    if (!here.source) co_return fail(Code::kNotFound, "blob {} is not in the cache", digest.str());
+    if (!here.source) co_return fail(Code::kNotFound, "blob {} is not in the cache", digest);
     co_return std::move(here.source);
   }
   if (options.must_be_complete) {
@@ -152,7 +152,7 @@ net::Task<std::string> Blobs::read_named(std::string ns, Digest digest, std::uin
   if (!source && source.error().code != Code::kDeadlineExceeded)
     source = co_await fetch(request.ns, digest, kNeighboursPatience);
   if (!source && source.error().code == Code::kDeadlineExceeded)
-    co_return fail(Code::kUnavailable, "timed out fetching {} from nodes and peers", digest.str());
+    co_return fail(Code::kUnavailable, "timed out fetching {} from nodes and peers", digest);
   if (!source) co_return std::unexpected(std::move(source).error());
   co_return co_await content::read_all(**source, bytes_max);
 }
@@ -206,7 +206,7 @@ net::Task<registry::ManifestContent> Blobs::content_of(Repository repository, Ta
   if (!body) co_return std::unexpected(std::move(body).error());
   // By digest anything may be asked for here; what is no manifest is unknown as one.
   auto manifest = Manifest::parse(*body, "");
-  if (!manifest) co_return fail(Code::kNotFound, "{} is not a manifest: {}", digest.str(), manifest.error().detail);
+  if (!manifest) co_return fail(Code::kNotFound, "{} is not a manifest: {}", digest, manifest.error().detail);
   const bool has_node = !found.stale || !found.stale->remembered;  // a merely busy one also calls its tags stale
   const bool has_many = ImageLookup::is_divided(*manifest);        // an earlier pull may have taken only some
   if ((is_new || has_many) && has_node && providers_.goes_direct())

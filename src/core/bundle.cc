@@ -14,7 +14,7 @@ Result<std::vector<BundledBlob>> parse_bundle(std::string_view bundle) {
     KR_TRY(MetaInfo metainfo, MetaInfo::parse(bundle.substr(0, line_end)));
     const std::string_view content = bundle.substr(line_end + 1, metainfo.length);
     if (content.size() != metainfo.length || Digest::of(content) != metainfo.digest)
-      return fail(Code::kDigestMismatch, "digest mismatch in bundled blob {}", metainfo.digest.str());
+      return fail(Code::kDigestMismatch, "digest mismatch in bundled blob {}", metainfo.digest);
     bundle.remove_prefix(line_end + 1 + content.size());
     blobs.push_back({std::move(metainfo), std::string(content)});
   }

@@ -119,8 +119,7 @@ Result<> TorrentInfo::extend(TorrentInfo update) {
       update.metainfo.digest == metainfo.digest && update.metainfo.length == metainfo.length &&
       update.metainfo.piece_length == metainfo.piece_length &&
       (common > update.first ? hashes[common - 1] == update.hashes[common - 1 - update.first] : update.first == 0);
-  if (!is_same)
-    return fail(Code::kDigestMismatch, "the source of blob {} now has different content", metainfo.digest.str());
+  if (!is_same) return fail(Code::kDigestMismatch, "the source of blob {} now has different content", metainfo.digest);
   hashes.insert(hashes.end(), update.hashes.begin() + (common - update.first), update.hashes.end());
   metainfo = std::move(update.metainfo);
   growth = std::move(update.growth);

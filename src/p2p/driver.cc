@@ -135,7 +135,7 @@ void Driver::tick(const SessionPtr& session) {
   if (session->swarm().next_tick() <= time) session->steer().tick(time);
   if (session->is_downloading() && time - session->progress_at() > tuning.leecher_tti) {
     return session->fail({Code::kUnavailable, fmt::format("no piece of {} received from any peer for {} s",
-                                                          session->metainfo().digest.str(), tuning.leecher_tti / 1s)});
+                                                          session->metainfo().digest, tuning.leecher_tti / 1s)});
   }
   // Its readers continue through a window.
   if (uses_.receiver.is_disk_slow() && may_bypass_disk(*session))

@@ -14,8 +14,7 @@ net::Task<void> Guard::admit(Digest digest, PeerInfo peer, std::string capabilit
       checked = fail(Code::kDenied,
                      "the peer's capability covers only blobs of its repository, and only while all nodes are down");
   }
-  co_return checked ? Result<>{}
-                    : note_denial(peer, fail(Code::kDenied, "{}: {}", digest.str(), checked.error().detail));
+  co_return checked ? Result<>{} : note_denial(peer, fail(Code::kDenied, "{}: {}", digest, checked.error().detail));
 }
 
 bool Guard::still_admits(const Link& link) {

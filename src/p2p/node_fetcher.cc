@@ -21,7 +21,7 @@ net::Task<void> NodeFetcher::fall_back(SessionPtr session, std::uint32_t piece) 
   if (session->failure()) co_return Result<>{};
   if (!fetched) {
     if (fetched.error().code == Code::kCorrupt) ++session->traffic.failed_fetches;
-    log::info("p2p.fallback_failed", "digest={} piece={} error={}", session->metainfo().digest.str(), piece,
+    log::info("p2p.fallback_failed", "digest={} piece={} error={}", session->metainfo().digest, piece,
               fetched.error().to_string());
   }
   session->fetch_ended(piece, fetched.has_value());
@@ -30,8 +30,8 @@ net::Task<void> NodeFetcher::fall_back(SessionPtr session, std::uint32_t piece) 
   const Digest digest = session->metainfo().digest;
   const auto polled = co_await announcer_->describe(session->ns(), digest, {.known = HashQuery::kNone, .waits = true});
   if (polled || polled.error().code != Code::kNotFound || !lacks_source(*session, piece)) co_return Result<>{};
-  log::warn("p2p.source_failed", "digest={} error={}", digest.str(), polled.error().to_string());
-  Error error{Code::kUnavailable, fmt::format("no node, backend or peer has blob {}", digest.str())};
+  log::warn("p2p.source_failed", "digest={} error={}", digest, polled.error().to_string());
+  Error error{Code::kUnavailable, fmt::format("no node, backend or peer has blob {}", digest)};
   co_return co_await sessions_.discard(session, std::move(error));
 }
 

@@ -45,12 +45,12 @@ net::Task<SessionPtr> PeerSearch::find_among_contacts(std::string ns, Digest dig
   }
   while (!search->metainfo && search->pending > 0)
     KR_CO_CHECK(co_await search->changed.wait(search->changed.version(), 2 * kQueryTimeout));
-  if (!search->metainfo) co_return fail(Code::kNotFound, "no known peer offers {}", digest.str());
-  log::info("p2p.without_nodes", "digest={} peer={}", digest.str(), search->holder.ip);
+  if (!search->metainfo) co_return fail(Code::kNotFound, "no known peer offers {}", digest);
+  log::info("p2p.without_nodes", "digest={} peer={}", digest, search->holder.ip);
   KR_CO_TRY(const SessionPtr session,
             co_await sessions_.session_for({{std::move(ns), digest, true, TorrentInfo{*search->metainfo}}}));
   if (session->trusts_only_nodes())
-    co_return fail(Code::kNotFound, "{} does not fit in the cache, so it cannot be verified", digest.str());
+    co_return fail(Code::kNotFound, "{} does not fit in the cache, so it cannot be verified", digest);
   turn_to(session, {search->holder});
   co_return session;
 }

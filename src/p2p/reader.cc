@@ -135,7 +135,7 @@ class Handle final : public Download {
       if (condition()) co_return Result<>{};
       const Duration left = deadline - now();
       if (left <= Duration::zero())
-        co_return fail(Code::kDeadlineExceeded, "timed out downloading {}", metainfo().digest.str());
+        co_return fail(Code::kDeadlineExceeded, "timed out downloading {}", metainfo().digest);
       const auto waited = co_await session_->wait_for_change(left);
       if (!waited && waited.error().code == Code::kCancelled) co_return waited;
     }

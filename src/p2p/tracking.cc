@@ -48,7 +48,7 @@ net::Task<void> Tracking::follow_tracker(SessionPtr session) {
     } else if (info.hashes_end() == info.metainfo.piece_count()) {
       session->stop_growing();
     } else {
-      log::warn("p2p.source_failed", "digest={} error={}", info.metainfo.digest.str(), applied.error().to_string());
+      log::warn("p2p.source_failed", "digest={} error={}", info.metainfo.digest, applied.error().to_string());
       co_return co_await sessions_.discard(
           session, {code == Code::kDigestMismatch ? code : Code::kUnavailable, applied.error().detail});
     }
@@ -98,8 +98,7 @@ net::Task<void> Tracking::announce(SessionPtr session, bool complete) {
     session->fail(reply.error());  // the permission was withdrawn
     co_return Result<>{};
   } else {
-    log::debug("p2p.announce_failed", "digest={} error={}", session->metainfo().digest.str(),
-               reply.error().to_string());
+    log::debug("p2p.announce_failed", "digest={} error={}", session->metainfo().digest, reply.error().to_string());
     session->steer().announce_failed(now());
     if (reply.error().code == Code::kUnavailable) search_.turn_to(session, contacts_.agents());
   }

@@ -144,8 +144,7 @@ net::Task<void> Uploader::send(LinkPtr link) {
     const Error& error = loaded.error();
     if (error.code == Code::kCancelled) co_return loaded;
     if (error.code != Code::kNotFound)
-      log::error("p2p.damaged", "digest={} piece={} error={}", session.metainfo().digest.str(), run.first,
-                 error.to_string());
+      log::error("p2p.damaged", "digest={} piece={} error={}", session.metainfo().digest, run.first, error.to_string());
     if (error.code == Code::kCorrupt) session.torrent()->damaged(run.first);
     for (std::uint32_t piece = run.first; piece < run.end(); ++piece)
       link->send(PieceError{piece, error.code == Code::kNotFound ? error.detail : "piece is corrupt"});

@@ -100,16 +100,15 @@ net::Task<void> Verifier::hash_loop(SessionPtr session) {
   if (session->failure()) co_return Result<>{};
   if (!intact) {
     // This host's disk did it, and no sender is to blame.
-    log::error("p2p.damaged", "digest={} error={}", metainfo.digest.str(), intact.error().to_string());
+    log::error("p2p.damaged", "digest={} error={}", metainfo.digest, intact.error().to_string());
     session->fail(intact.error());
     co_return Result<>{};
   }
-  log::warn("p2p.digest_mismatch", "digest={} senders={}", metainfo.digest.str(),
-            session->verification.contributors.size());
+  log::warn("p2p.digest_mismatch", "digest={} senders={}", metainfo.digest, session->verification.contributors.size());
   suspects_.add(metainfo.digest, session->verification.contributors);
   co_return co_await sessions_.discard(
-      session, {Code::kDigestMismatch, fmt::format("digest mismatch in downloaded blob {}; the download was discarded",
-                                                   metainfo.digest.str())});
+      session, {Code::kDigestMismatch,
+                fmt::format("digest mismatch in downloaded blob {}; the download was discarded", metainfo.digest)});
 }
 
 net::Task<void> Verifier::check_loop(SessionPtr session) {

@@ -110,7 +110,7 @@ net::Task<void> check_stored(Backend& backend, std::string key, std::uint64_t by
   }
   if (read == bytes && hash.finish() == digest) co_return Result<>();
   co_return fail(Code::kDigestMismatch, "object {} differs from what was written: expected {} bytes with digest {}",
-                 key, bytes, digest.str());
+                 key, bytes, digest);
 }
 
 }  // namespace kraken::backend

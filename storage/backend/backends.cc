@@ -334,7 +334,7 @@ Result<std::optional<Repository>> Backends::mirror_of(std::string_view host, con
       if (local && (entry.keeps_tags ? for_tags(*local) : for_blobs(name)) == entry.place) return *local;
     }
   }
-  return fail(Code::kNotFound, "repository {} of {} is not mirrored", repository.str(), wanted);
+  return fail(Code::kNotFound, "repository {} of {} is not mirrored", repository, wanted);
 }
 
 Result<> Backends::check_writable(const Repository& repository) const {

@@ -31,14 +31,14 @@ std::string Layout::repository_folder(const Repository& repository) const {
 
 std::string Layout::blob(std::string_view name, const Digest& digest) const {
   const std::string hex = digest.hex();
-  if (names_ == Names::kUpstream) return fmt::format("{}/blobs/{}", upstream_name(name), digest.str());
+  if (names_ == Names::kUpstream) return fmt::format("{}/blobs/{}", upstream_name(name), digest);
   if (names_ == Names::kPlain) return root_ + hex;
   return fmt::format("{}docker/registry/v2/blobs/sha256/{}/{}/data", root_, hex.substr(0, 2), hex);
 }
 
 std::string Layout::tag(const Repository& repository, const TagName& tag) const {
-  if (names_ == Names::kUpstream) return fmt::format("{}/manifests/{}", upstream_name(repository.str()), tag.str());
-  if (names_ == Names::kPlain) return fmt::format("{}{}:{}", root_, repository.str(), tag.str());
+  if (names_ == Names::kUpstream) return fmt::format("{}/manifests/{}", upstream_name(repository.str()), tag);
+  if (names_ == Names::kPlain) return fmt::format("{}{}:{}", root_, repository, tag);
   return tag_folder(repository, tag) + "current/link";
 }
 
@@ -54,7 +54,7 @@ std::string Layout::repositories(std::string_view folder) const {
 }
 
 std::string Layout::tag_folder(const Repository& repository, const TagName& tag) const {
-  return fmt::format("{}/_manifests/tags/{}/", repository_folder(repository), tag.str());
+  return fmt::format("{}/_manifests/tags/{}/", repository_folder(repository), tag);
 }
 
 std::string Layout::manifest_links(const Repository& repository) const {
@@ -62,7 +62,7 @@ std::string Layout::manifest_links(const Repository& repository) const {
 }
 
 std::string Layout::manifest_link(const Repository& repository, const Digest& digest) const {
-  if (names_ == Names::kUpstream) return fmt::format("{}/manifests/{}", upstream_name(repository.str()), digest.str());
+  if (names_ == Names::kUpstream) return fmt::format("{}/manifests/{}", upstream_name(repository.str()), digest);
   return fmt::format("{}sha256/{}/link", manifest_links(repository), digest.hex());
 }
 
@@ -77,15 +77,15 @@ std::string Layout::tag_link(const Repository& repository, const TagName& tag, c
 std::string Layout::referrers(const Repository& repository, const DigestName& subject) const {
   if (names_ == Names::kUpstream)
     return fmt::format("{}/referrers/{}/", upstream_name(repository.str()), subject.str());
-  return fmt::format("{}_kraken/{}/_referrers/{}/", root_, repository.str(), subject.key().hex());
+  return fmt::format("{}_kraken/{}/_referrers/{}/", root_, repository, subject.key().hex());
 }
 
 std::string Layout::deletion_marker(const Repository& repository, const Digest& digest) const {
-  return fmt::format("{}_kraken/{}/_deleted/{}", root_, repository.str(), digest.hex());
+  return fmt::format("{}_kraken/{}/_deleted/{}", root_, repository, digest.hex());
 }
 
 std::string Layout::version(const Repository& repository, const TagName& tag, const Digest& manifest) const {
-  return fmt::format("{}_kraken/{}/_versions/{}", root_, repository.str(),
+  return fmt::format("{}_kraken/{}/_versions/{}", root_, repository,
                      tag.str().empty() ? "manifests/" + manifest.hex() : "tags/" + tag.str());
 }
 

@@ -101,7 +101,7 @@ net::Task<Descriptor> find_layer(const Place& place, Repository repository, Dige
     const std::string key = place.layout.blob(repository.str(), digest);
     if (Registry* const registry = place.backend->registry()) registry->expect_manifest(key);
     KR_CO_TRY(const std::string body, co_await place.backend->read_small(key, kManifestBytesMax));
-    if (Digest::of(body) != digest) co_return fail(Code::kDigestMismatch, "it does not match {}", digest.str());
+    if (Digest::of(body) != digest) co_return fail(Code::kDigestMismatch, "it does not match {}", digest);
     KR_CO_TRY(const Manifest manifest, Manifest::parse(body, ""));
     if (manifest.references.empty()) break;
     if (!manifest.references.front().is_child()) co_return manifest.references.back();

@@ -199,8 +199,7 @@ Result<> PieceChecks::verify(int fd, const Digest& digest) {
       sums.push_back(crc32(bytes));
     });
   }
-  if (read && hasher.finish() != digest)
-    read = fail(Code::kCorrupt, "the content does not match digest {}", digest.str());
+  if (read && hasher.finish() != digest) read = fail(Code::kCorrupt, "the content does not match digest {}", digest);
   if (!read) {
     doubt();
     return read;

@@ -75,7 +75,7 @@ class FileDownload {
     KR_CO_CHECK(co_await with_retries(offset_, [this] { return receive_rest(); }));
     if (offset_ == file_.bytes && hasher_.peek() == file_.digest) co_return Result<>();
     co_return fail(Code::kDigestMismatch, "digest mismatch: the {} bytes received do not match {} and were discarded",
-                   offset_, file_.digest.str());
+                   offset_, file_.digest);
   }
 
   net::Task<> receive_rest() {

@@ -127,7 +127,7 @@ Result<LayoutManifest> LayoutManifest::of(std::string body) {
     if (part.sha512)
       return fail(Code::kUnsupported,
                   "the image references {} by SHA-512, which this command does not support; use oras or regctl",
-                  part.sha512->str());
+                  *part.sha512);
   }
   const Digest hash = Digest::of(body);
   return LayoutManifest{hash, std::move(body), std::move(manifest)};

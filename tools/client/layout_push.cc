@@ -87,7 +87,7 @@ class Staging {
   }
 
   void note_missing(const Digest& pushed) {
-    observer_.note(fmt::format("warning: these parts of {} are missing from the source:{}", image_.digest.str(),
+    observer_.note(fmt::format("warning: these parts of {} are missing from the source:{}", image_.digest,
                                as_lines(std::exchange(missing_, {}))));
     if (pushed != image_.digest)
       observer_.note(

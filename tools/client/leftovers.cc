@@ -15,7 +15,7 @@ constexpr std::size_t kUnknownNamedMax = 10;
 
 /// No longer matches after the file is edited, renamed or copied.
 std::string mark_of(const Repository& repository, const artifact::File& file) {
-  return Digest::of(fmt::format("{} {} {}", repository.str(), file.digest.hex(), file.path)).hex();
+  return Digest::of(fmt::format("{} {} {}", repository, file.digest.hex(), file.path)).hex();
 }
 
 std::string read_mark(const fs::path& path) {

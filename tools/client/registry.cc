@@ -72,13 +72,13 @@ void Registry::use(const Tls& tls, const Login& login) {
 
 std::string Registry::name() const {
   const http::Url& address = client_->options().address;
-  return fmt::format("{}:{}/{}", address.host, address.port, repository_.str());
+  return fmt::format("{}:{}/{}", address.host, address.port, repository_);
 }
 
 http::ClientRequest Registry::request(http::Method method, const std::string& path) const {
   http::ClientRequest out;
   out.method = method;
-  out.target = path.starts_with('/') ? path : fmt::format("/v2/{}/{}", repository_.str(), path);
+  out.target = path.starts_with('/') ? path : fmt::format("/v2/{}/{}", repository_, path);
   // Behind a proxy, a registry may not know the address that its clients use.
   if (const auto url = http::parse_url(path)) out.target = url->target;
   out.timeout = timeout_;
@@ -134,7 +134,7 @@ backend::UploadSession Registry::upload_session(std::string what, std::string lo
     out.body = std::move(step.body);
     return send(std::move(out), step.method == http::Method::kPost ? "start of an upload" : what);
   };
-  if (location.empty()) location = fmt::format("/v2/{}/blobs/uploads/", repository_.str());
+  if (location.empty()) location = fmt::format("/v2/{}/blobs/uploads/", repository_);
   return {send_step, client_->options().address, std::move(location)};
 }
 

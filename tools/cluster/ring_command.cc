@@ -88,8 +88,8 @@ Outcome explain_placement(const RingArguments& arguments) {
     rows.push_back({fmt::format("{}", i + 1), order[i], member->host, fmt::format("{:.0f}", member->weight),
                     i < owners.size() ? "yes" : "fallback"});
   }
-  const std::string text = fmt::format("{}\nring key {}, {}, max_replica {}\n\n{}", digest->str(),
-                                       digest->hex().substr(0, 4), known->hash, replicas, format_table(rows));
+  const std::string text = fmt::format("{}\nring key {}, {}, max_replica {}\n\n{}", *digest, digest->hex().substr(0, 4),
+                                       known->hash, replicas, format_table(rows));
   return value_of(DigestOwners{digest->str(), replicas, owners, order}, text);
 }
 

@@ -363,8 +363,8 @@ Result<std::vector<Destination>> destinations_of_all(const client::Layout& layou
   for (const client::LayoutImage& one : layout.images) {
     if (one.name.repository.empty() && !has_prefix)
       return fail(Code::kInvalidArgument,
-                  "the layout has no name for {}; name a repository after the host, as in {}/team/app",
-                  one.digest.str(), prefix);
+                  "the layout has no name for {}; name a repository after the host, as in {}/team/app", one.digest,
+                  prefix);
     std::string repository = one.name.short_name;
     if (has_prefix) std::ranges::replace(repository, ':', '-');
     const std::string written = written_name(prefix, repository, one);
@@ -389,7 +389,7 @@ Result<client::StagedImage> stage(client::Registry& registry, const client::Layo
   progress.finish();
   if (to.name.is_pinned() && to.name.reference != staged.manifest.digest.str())
     return fail(Code::kInvalidArgument, "the image has the digest {}, not {}; save all of that image, or name a tag",
-                staged.manifest.digest.str(), to.name.reference);
+                staged.manifest.digest, to.name.reference);
   return staged;
 }
 
@@ -421,7 +421,7 @@ Result<> push_images(const client::Layout& layout, const std::vector<Destination
       KR_TRY(registry, to.connect());
     }
     KR_CHECK(client::publish_image(*registry, staged[i], to.name.tag.empty() ? to.name.reference : to.name.tag));
-    out.print("{}{}{}\n", staged[i].manifest.digest.str(), to.shown.empty() ? "" : " ", to.shown);
+    out.print("{}{}{}\n", staged[i].manifest.digest, to.shown.empty() ? "" : " ", to.shown);
   }
   return {};
 }

@@ -265,7 +265,7 @@ net::Task<Refusal> ClientGuard::check_membership(Operation& operation) {
   if (!name || (!operation.permits && !deps_.peer_access.has_rights())) co_return std::nullopt;
   const auto confirmed = co_await check_blob(operation, operation.content.value_or(name->key()));
   if (!confirmed && confirmed.error().code == Code::kNotFound)
-    co_return fail(Code::kNotFound, "digest {} not found", name->str());
+    co_return fail(Code::kNotFound, "digest {} not found", *name);
   KR_CO_CHECK(confirmed);
   co_return std::nullopt;
 }

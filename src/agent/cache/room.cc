@@ -172,7 +172,7 @@ net::Task<Storage::Impl::Claim> make_room(std::shared_ptr<Storage::Impl> impl, s
           "not enough space on the agent's disk for {} bytes: {} more are needed, and blobs in use cannot be evicted",
           bytes, missing);
     for (const Digest& digest : *leaving) {
-      log::info("agent.evicted", "digest={} to free disk space", digest.str());
+      log::info("agent.evicted", "digest={} to free disk space", digest);
       if (scheduler != nullptr) KR_CO_CHECK(co_await scheduler->remove(digest));
       auto remove = [impl, digest] { return impl->remove(digest); };
       KR_CO_CHECK(co_await impl->pool.run(remove));

@@ -61,7 +61,7 @@ net::Task<TorrentPtr> in_memory(std::shared_ptr<Storage::Impl> impl, const Torre
 
 net::Task<TorrentPtr> make_window(std::shared_ptr<Storage::Impl> impl, const TorrentInfo& info, p2p::Medium medium) {
   log::info("agent.passing_through", "digest={} bytes={} the disk is too full or too slow to cache the blob",
-            info.metainfo.digest.str(), info.metainfo.length);
+            info.metainfo.digest, info.metainfo.length);
   if (medium == p2p::Medium::kAny) {
     auto window = co_await on_disk(impl, info);
     if (window) co_return window;

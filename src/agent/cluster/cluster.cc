@@ -28,8 +28,8 @@ api::MetaInfoQuery metainfo_query(std::string ns, const Digest& digest, HashQuer
 std::string metainfo_subject(const Digest& digest) { return "metainfo of " + digest.str(); }
 
 std::unexpected<Error> metainfo_error(Error error, const Digest& digest) {
-  if (error.code == Code::kPending) return fail(Code::kPending, "{} is being fetched by the cluster", digest.str());
-  if (error.code == Code::kNotFound) return fail(Code::kNotFound, "blob {} not found", digest.str());
+  if (error.code == Code::kPending) return fail(Code::kPending, "{} is being fetched by the cluster", digest);
+  if (error.code == Code::kNotFound) return fail(Code::kNotFound, "blob {} not found", digest);
   return std::unexpected(std::move(error));
 }
 
@@ -84,8 +84,8 @@ net::Task<TorrentInfo> Cluster::describe(std::string ns, Digest digest, HashQuer
   }
   if (!info) co_return metainfo_error(std::move(info).error(), digest);
   if (info->metainfo.digest != digest || info->first > query.known)
-    co_return fail(Code::kProtocol, "requested metainfo for {}, but the tracker returned metainfo for {}", digest.str(),
-                   info->metainfo.digest.str());
+    co_return fail(Code::kProtocol, "requested metainfo for {}, but the tracker returned metainfo for {}", digest,
+                   info->metainfo.digest);
   co_return info;
 }
 
@@ -108,7 +108,7 @@ net::Task<TorrentInfo> Cluster::describe_when_known(std::string ns, Digest diges
     auto info = co_await describe(ns, digest, {.known = known_hashes});
     if (info || info.error().code != Code::kPending) co_return info;
     if (monotonic_now() - began > kPendingMax)
-      co_return fail(Code::kUnavailable, "{} is still being fetched by the cluster after 15 minutes", digest.str());
+      co_return fail(Code::kUnavailable, "{} is still being fetched by the cluster after 15 minutes", digest);
     KR_CO_CHECK(co_await net::sleep_for(jittered(std::clamp<Duration>((monotonic_now() - began) / 8, 20ms, 5s))));
   }
 }
@@ -180,7 +180,7 @@ net::Task<Cluster::Tag> Cluster::tag(QualifiedTag tag, std::string known_manifes
 net::Task<Cluster::Tag> Cluster::upstream_tag(QualifiedTag tag) {
   KR_CO_TRY(auto found, co_await ask_tag(tag.str(), api::kBuildIndex.get_tag({.tag = {tag}, .upstream = {true}})));
   if (found.digest && !found.traits.is_mirrored)
-    co_return fail(Code::kUnavailable, "tag {}: the node did not ask its upstream", tag.str());
+    co_return fail(Code::kUnavailable, "tag {}: the node did not ask its upstream", tag);
   co_return found;
 }
 
@@ -196,8 +196,7 @@ net::Task<Cluster::Tag> Cluster::stale_tag(QualifiedTag tag) {
   auto query = api::kBuildIndex.get_tag({.tag = {tag}, .stale = {true}});
   query.limits.pace = api::Pace::kQuick;
   KR_CO_TRY(auto found, co_await ask_tag(tag.str(), std::move(query)));
-  if (!found.stale)
-    co_return fail(Code::kProtocol, "tag {}: the node's response does not report its staleness", tag.str());
+  if (!found.stale) co_return fail(Code::kProtocol, "tag {}: the node's response does not report its staleness", tag);
   co_return found;
 }
 
@@ -217,7 +216,7 @@ net::Task<registry::Page> Cluster::tags(Repository repository, std::string after
     // To a build-index a repository without tags is as one that does not exist; to a registry it is not.
     const auto known = co_await requests_.send(api::kStandardCalls.oci_tags({.name = repository, .n = 0}), {});
     if (known && known->status == 404 && is_from_registry(*known))
-      co_return fail(Code::kNotFound, "repository {} not found", repository.str());
+      co_return fail(Code::kNotFound, "repository {} not found", repository);
   }
   page.more = count > 0 && (!listing.links.next.empty() || page.names.size() > count);
   if (page.names.size() > count) page.names.resize(count);
@@ -240,8 +239,7 @@ net::Task<Cluster::Referrers> Cluster::referrers(Repository repository, DigestNa
 net::Task<Digest> Cluster::content_of(DigestName name) {
   auto digest =
       co_await requests_.call(api::kBuildIndex.digest({name.str()}), {.key = name.key().prefix()}, name.str());
-  if (!digest && digest.error().code == Code::kNotFound)
-    co_return fail(Code::kNotFound, "digest {} not found", name.str());
+  if (!digest && digest.error().code == Code::kNotFound) co_return fail(Code::kNotFound, "digest {} not found", name);
   co_return digest;
 }
 
@@ -249,8 +247,7 @@ net::Task<std::optional<Repository>> Cluster::mirror_of(std::string host, Reposi
   const auto& route = api::kBuildIndex.mirror;
   KR_CO_TRY(auto answer, co_await requests_.send(route({repository, std::move(host)}), {}));
   if (answer.status == 204 || !is_from_registry(answer)) co_return std::nullopt;
-  if (answer.status == 404)
-    co_return fail(Code::kNotFound, "repository {} is not mirrored for this `ns`", repository.str());
+  if (answer.status == 404) co_return fail(Code::kNotFound, "repository {} is not mirrored for this `ns`", repository);
   co_return route.read(std::move(answer), repository.str());
 }
 
@@ -298,10 +295,10 @@ net::Task<std::string> Cluster::manifest_type(Repository repository, Digest dige
   KR_CO_TRY(auto answer,
             co_await requests_.send(with_host(route({.name = repository, .reference = digest, .is_pull = true})), {}));
   if (answer.status == 404 && is_from_registry(answer))
-    co_return fail(Code::kNotFound, "{} has no manifest {}", repository.str(), digest.str());
+    co_return fail(Code::kNotFound, "{} has no manifest {}", repository, digest);
   auto type = route.read(std::move(answer), "manifest");
   if (!type || !Manifest::known(type->media_type))
-    co_return fail(Code::kUnsupported, "the cluster's build-index does not report the media type of {}", digest.str());
+    co_return fail(Code::kUnsupported, "the cluster's build-index does not report the media type of {}", digest);
   co_return std::move(type->media_type);
 }
 
@@ -329,7 +326,7 @@ net::Task<std::string> Cluster::blob(std::string ns, Digest digest, std::uint64_
     content.error().refused = Refused::kNothing;
   if (!content) co_return content;
   if (Digest::of(*content) != digest)
-    co_return fail(Code::kDigestMismatch, "digest mismatch in blob {} received from a node", digest.str());
+    co_return fail(Code::kDigestMismatch, "digest mismatch in blob {} received from a node", digest);
   requests_.count_content(content->size());
   co_return content;
 }
@@ -343,7 +340,7 @@ net::Task<std::string> Cluster::part(std::string ns, Digest digest, std::uint64_
   KR_CO_TRY(std::string content,
             co_await requests_.call(std::move(request), {.key = digest.prefix() + attempt}, digest.str()));
   if (content.size() != bytes)
-    co_return fail(Code::kProtocol, "a node returned {} of {} bytes of {}", content.size(), bytes, digest.str());
+    co_return fail(Code::kProtocol, "a node returned {} of {} bytes of {}", content.size(), bytes, digest);
   requests_.count_content(content.size());
   co_return content;
 }

@@ -8,7 +8,7 @@ namespace {
 constexpr std::chrono::minutes kFresh{1};
 
 std::string blob_key(const std::string& repository, const Digest& digest) {
-  return std::string(Digest::of(fmt::format("{}@{}", repository, digest.str())).raw());
+  return std::string(Digest::of(fmt::format("{}@{}", repository, digest)).raw());
 }
 
 }  // namespace
@@ -43,7 +43,7 @@ net::Task<void> NamedBlobs::confirm(std::string repository, Digest digest, Uncon
   }
   // Any pusher can claim a digest. The last hash proves that this one has the bytes, even if its commit is slow.
   if (info && info->swarm() != digest && info->hashes_end() < info->metainfo.piece_count()) {
-    info = fail(Code::kNotFound, "blob {} is still being pushed", digest.str());
+    info = fail(Code::kNotFound, "blob {} is still being pushed", digest);
     if (!last) co_return std::unexpected(info.error());  // too short-lived to remember
   }
   const Result<> outcome = info ? Result<>{} : std::unexpected(info.error());

@@ -87,7 +87,7 @@ Referrers::Referrers(Cluster& cluster, net::FilePool& pool, std::filesystem::pat
 net::Task<registry::ReferrersPage> Referrers::list(Repository repository, DigestName subject,
                                                    std::optional<DigestName> after) {
   const std::string name =
-      Digest::of(fmt::format("{} {} {}", repository.str(), subject.str(), after ? after->str() : "")).hex();
+      Digest::of(fmt::format("{} {} {}", repository, subject.str(), after ? after->str() : "")).hex();
   registry::ReferrersPage page;
   auto said = co_await cluster_.referrers(repository, subject, after);
   if (said) {

@@ -44,7 +44,7 @@ net::Task<TagLookup::Found> TagLookup::find(QualifiedTag tag, Want want) {
 
 net::Task<TagLookup::Found> TagLookup::find_upstream(QualifiedTag tag) {
   KR_CO_TRY(const auto said, co_await cluster_.upstream_tag(tag));
-  if (!said.digest) co_return fail(Code::kNotFound, "tag {} not found", tag.str());
+  if (!said.digest) co_return fail(Code::kNotFound, "tag {} not found", tag);
   co_return Found{.digest = *said.digest, .stale = said.stale, .traits = said.traits};
 }
 
@@ -61,7 +61,7 @@ Result<TagLookup::Found> TagLookup::confirmed(const QualifiedTag& tag, Result<Cl
   }
   if (const auto denied = denied_.find("", now); denied && denied->first == tag.repository.str()) denied_.remove("");
   learn(tag, *said);
-  if (!said->digest) return fail(Code::kNotFound, "tag {} not found", tag.str());
+  if (!said->digest) return fail(Code::kNotFound, "tag {} not found", tag);
   return Found{*said->digest, said->stale, said->pushed_as, std::move(said->manifest), said->traits};
 }
 
@@ -85,8 +85,7 @@ Result<TagLookup::Found> TagLookup::best(const QualifiedTag& tag, const Result<C
     if (said->stale->age) learn(tag, *said, *said->stale->age);
     // It may have come since; what was remembered has gone.
     if (!said->digest)
-      return fail(Code::kUnavailable, "tag {} is unknown to a possibly stale replica, and no quorum is available",
-                  tag.str());
+      return fail(Code::kUnavailable, "tag {} is unknown to a possibly stale replica, and no quorum is available", tag);
     found = {*said->digest, said->stale, said->pushed_as, said->manifest, said->traits};
   } else if (known) {
     found = {.digest = known->digest,
@@ -101,8 +100,8 @@ Result<TagLookup::Found> TagLookup::best(const QualifiedTag& tag, const Result<C
   const MonotonicTime now = system_clock().monotonic();
   if (now - MonotonicTime(told_.load()) < kTellEvery) return found;
   told_ = now.count();
-  log::warn("agent.stale_tag", "tag={} digest={} age_s={} remembered={}", tag.str(), found.digest.str(),
-            seconds(found.stale->age), found.stale->remembered);
+  log::warn("agent.stale_tag", "tag={} digest={} age_s={} remembered={}", tag, found.digest, seconds(found.stale->age),
+            found.stale->remembered);
   return found;
 }
 

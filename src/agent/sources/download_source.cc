@@ -105,7 +105,7 @@ net::Task<content::Slice> DownloadSource::from_pieces(std::span<char> buffer) {
     hashed_ += slice.bytes;
     const Digest& digest = download_->metainfo().digest;
     if (hashed_ == size() && hasher_.finish() != digest)
-      co_return fail(Code::kDigestMismatch, "digest mismatch in downloaded blob {}", digest.str());
+      co_return fail(Code::kDigestMismatch, "digest mismatch in downloaded blob {}", digest);
   }
   at_ += slice.bytes;
   co_return slice;
@@ -120,7 +120,7 @@ net::Task<void> DownloadSource::check_sources() {
   const auto is_stalled = [this, before = download_->moved_at()] { return download_->moved_at() == before; };
   const auto byte = co_await net::while_alive(is_stalled, download_->peek({0, 1}, 0), {});
   if (byte || !is_stalled()) co_return Result<>{};
-  co_return fail(Code::kUnavailable, "no peer serves {}, and no node does: {}", digest.str(), byte.error().detail);
+  co_return fail(Code::kUnavailable, "no peer serves {}, and no node does: {}", digest, byte.error().detail);
 }
 
 }  // namespace kraken::agent

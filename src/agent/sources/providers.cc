@@ -25,7 +25,9 @@ net::Task<OpenedBlob> Providers::open_here(BlobRequest& request) {
 
 net::Task<OpenedBlob> Providers::open_elsewhere(BlobRequest& request) {
   static constexpr Provider kThroughNodes[] = {
-      &Providers::from_node_without_metainfo, &Providers::from_running_download, &Providers::from_node,
+      &Providers::from_node_without_metainfo,
+      &Providers::from_running_download,
+      &Providers::from_node,
       &Providers::from_swarm,  // never passes
   };
   return or_during_outage(deps_.cluster, first_of(kThroughNodes, request),
@@ -89,7 +91,7 @@ net::Task<OpenedBlob> Providers::from_node(BlobRequest& request) {
   if (bytes) co_return OpenedBlob{.source = memory_source(*std::move(bytes))};
   const Error& error = bytes.error();
   if (error.code == Code::kCancelled) co_return std::unexpected(error);
-  log::debug("agent.direct_failed", "digest={} error={}", request.digest.str(), error.to_string());
+  log::debug("agent.direct_failed", "digest={} error={}", request.digest, error.to_string());
   if (error.is_refusal()) co_return std::unexpected(error);
   if (deps_.cluster.heard() < began) {
     // Without a node, the swarm cannot be found either.

@@ -26,7 +26,7 @@ SmallBlobs::Writes::FlightPtr SmallBlobs::keep(const Digest& digest, Bytes bytes
 net::Task<void> SmallBlobs::write(Digest digest, Sums metainfo, Duration delay, Writes::FlightPtr flight) {
   if (delay > Duration::zero()) KR_CO_CHECK(co_await net::sleep_for(delay));
   const auto kept = co_await storage_.put(digest, *flight->bytes, std::move(metainfo));
-  if (!kept) log::info("agent.not_kept", "digest={} error={}", digest.str(), kept.error().to_string());
+  if (!kept) log::info("agent.not_kept", "digest={} error={}", digest, kept.error().to_string());
   co_return kept;
 }
 

@@ -38,8 +38,7 @@ net::Task<bool> CopyChecker::is_corrupt(Digest digest) {
     has_corrupt = true;
     ++corrupt_copies;
     KR_CO_CHECK(co_await job_.emit(
-        "corrupt",
-        fmt::format("{} corrupt copy of {} on {}", is_replaced ? "replaced a" : "found a", digest.str(), node),
+        "corrupt", fmt::format("{} corrupt copy of {} on {}", is_replaced ? "replaced a" : "found a", digest, node),
         {{"digest", digest.str()}, {"node", node}, {"replaced", is_replaced}}));
   }
   co_return has_corrupt && !has_intact;

@@ -14,7 +14,7 @@ std::string examples(const std::vector<std::string>& first, std::uint64_t count)
 
 void Damage::add(const Digest& blob, std::string_view what) {
   affected_.insert(blob);
-  if (blobs_++ < kExamples) first_blobs_.push_back(fmt::format("blob {} {}", blob.str(), what));
+  if (blobs_++ < kExamples) first_blobs_.push_back(fmt::format("blob {} {}", blob, what));
 }
 
 net::Task<> Damage::emit(Job& job, std::vector<std::string> images) {

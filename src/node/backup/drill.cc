@@ -51,7 +51,7 @@ struct TestPulls {
     KR_CO_TRY(auto response, co_await get(job.cluster.config.build_index.port, call));
     KR_CO_TRY(const std::string digest, co_await response.read_all(1024));
     if (digest == tag.digest->str()) co_return Result<>();
-    co_return fail(Code::kCorrupt, "{} was restored as {} instead of {}", tag.name(), digest, tag.digest->str());
+    co_return fail(Code::kCorrupt, "{} was restored as {} instead of {}", tag.name(), digest, *tag.digest);
   }
 
   net::Task<> run(Records& records) {

@@ -238,7 +238,7 @@ net::Task<Contents> Location::load(const Set& set, std::string prefix) const {
 net::Task<> Location::check_size(const BlobRecord& blob) const {
   KR_CO_TRY(const std::uint64_t size, co_await store_->size(blob_key(blob.digest)));
   if (size != blob.size)
-    co_return fail(Code::kCorrupt, "blob {} has {} bytes instead of {}", blob.digest.str(), size, blob.size);
+    co_return fail(Code::kCorrupt, "blob {} has {} bytes instead of {}", blob.digest, size, blob.size);
   co_return Result<>();
 }
 

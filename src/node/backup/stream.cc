@@ -32,7 +32,7 @@ struct VerifyingReader {
   net::Task<std::size_t> read(std::span<char> into) {
     KR_CO_TRY(const std::size_t bytes, co_await fill(into));
     if (bytes > left || (bytes == 0 && hash.peek() != digest))
-      co_return fail(Code::kDigestMismatch, "the content does not match {}", digest.str());
+      co_return fail(Code::kDigestMismatch, "the content does not match {}", digest);
     if (bytes == 0) co_return bytes;
     left -= bytes;
     job.progress.bytes += bytes;

@@ -76,7 +76,7 @@ net::Task<content::SourcePtr> Peers::open(std::string label, Digest digest, std:
                                           http::Range range) const {
   KR_CO_TRY(auto response, co_await nodes_.open(label, api::kBetweenNodes.get({digest, range.offset, range.length})));
   if (response.content_length != range.length)
-    co_return fail(Code::kCorrupt, "node {} reports a different size for blob {}", label, digest.str());
+    co_return fail(Code::kCorrupt, "node {} reports a different size for blob {}", label, digest);
   co_return std::make_unique<ResponseSource>(std::move(response), size, range);
 }
 
@@ -86,7 +86,7 @@ net::Task<content::SourcePtr> Peers::open_coming(std::string label, std::string 
   KR_CO_TRY(auto response, co_await nodes_.open(label, std::move(request)));
   api::BlobHead head;
   if (!api::read_headers(response.headers, head) || !head.bytes || !response.content_length)
-    co_return fail(Code::kProtocol, "node {} did not report the size of blob {}", label, digest.str());
+    co_return fail(Code::kProtocol, "node {} did not report the size of blob {}", label, digest);
   KR_CO_TRY(const http::Range range, content::range_within(*head.bytes, offset, response.content_length));
   co_return std::make_unique<ResponseSource>(std::move(response), *head.bytes, range);
 }

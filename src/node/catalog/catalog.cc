@@ -8,7 +8,7 @@
 namespace kraken::catalog {
 namespace {
 
-net::Task<std::string> no_body(Digest digest) { co_return fail(Code::kNotFound, "blob {} not found", digest.str()); }
+net::Task<std::string> no_body(Digest digest) { co_return fail(Code::kNotFound, "blob {} not found", digest); }
 
 }  // namespace
 

@@ -193,7 +193,7 @@ net::Task<> bring_back(Catalog& catalog, const ManifestPush& index, PushId id) {
   KR_CO_TRY(const bool in_time, co_await put_brought(catalog, below.brought, id, sizes));
   if (!in_time || !missing.empty())
     co_return fail(Code::kUnavailable, "content referenced by index {} was deleted during the push; try again",
-                   index.manifest.str());
+                   index.manifest);
   co_return Result<>{};
 }
 
@@ -328,7 +328,7 @@ net::Task<Written> store_manifest(Catalog& catalog, ManifestPush push) {
     co_return fail(Code::kInvalidArgument, "the manifest has {} references; the limit is {}", push.references.size(),
                    kManifestReferencesMax);
   KR_CO_CHECK(check_blocks(catalog, push.manifest, push.references));
-  const std::string what = fmt::format("push of {}@{}", push.repository.str(), push.manifest.str());
+  const std::string what = fmt::format("push of {}@{}", push.repository, push.manifest);
   KR_CO_CHECK(co_await look_at_kept(catalog, push));
   KR_CO_TRY(Gathered gathered, co_await gather(catalog, push));
   Reached& below = gathered.reached;
@@ -413,7 +413,7 @@ net::Task<> import_manifest(Catalog& catalog, ManifestPush push) {
   KR_CO_TRY(const auto winner, co_await client.manifests.get(push.repository, push.manifest));
   if (!winner.row || winner.row->push != id)
     for (const state::AddRef& ref : refs) KR_CO_CHECK(co_await client.blobs.unref(ref.digest, ref.ref));
-  if (!winner.row) co_return fail(Code::kNotFound, "manifest {} was deleted", push.manifest.str());
+  if (!winner.row) co_return fail(Code::kNotFound, "manifest {} was deleted", push.manifest);
   co_return Result<>();
 }
 

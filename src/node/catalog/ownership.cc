@@ -28,7 +28,7 @@ net::Task<> Copier::fetch(Repository from, Repository to, Descriptor blob) {
   // A blob that another repository brought is not yet this one's, and only the upstream can grant it.
   KR_CO_TRY(const auto found, co_await catalog_.metadata().blobs.get_in(from, blob.digest));
   if (found.readable() && metadata::is_secured(*found.row, "")) co_return Result<>();
-  if (catalog_.importer() == nullptr) co_return fail(Code::kNotFound, "blob {} not found", blob.digest.str());
+  if (catalog_.importer() == nullptr) co_return fail(Code::kNotFound, "blob {} not found", blob.digest);
   if (QuotaPort* const quota = catalog_.quota_of(to); quota != nullptr && !found.readable())
     KR_CO_CHECK(co_await quota->admit_body(to, blob.size));
   for (;;) {

@@ -27,12 +27,12 @@ net::Task<> look_at_kept(Catalog& catalog, const ManifestPush& push) {
 Error tag_stays(const Catalog& catalog, const ManifestPush& push, const std::string& tag) {
   const auto name = TagName::parse(tag);
   if (name && catalog.protection(push.repository, *name).from_overwrite) return is_protected(push.repository, tag);
-  return {Code::kDenied, fmt::format("{}:{} already exists, and you do not have permission to overwrite tags",
-                                     push.repository.str(), tag)};
+  return {Code::kDenied,
+          fmt::format("{}:{} already exists, and you do not have permission to overwrite tags", push.repository, tag)};
 }
 
 Error is_protected(const Repository& repository, const std::string& tag) {
-  return {Code::kDenied, fmt::format("{}:{} is protected and cannot be changed", repository.str(), tag)};
+  return {Code::kDenied, fmt::format("{}:{} is protected and cannot be changed", repository, tag)};
 }
 
 net::Task<> may_delete(Catalog& catalog, Repository repository, TagName tag) {
@@ -40,7 +40,7 @@ net::Task<> may_delete(Catalog& catalog, Repository repository, TagName tag) {
   KR_CO_TRY(const TagFound found, co_await catalog.metadata().tags.get(repository, tag));
   if (found.row) co_return std::unexpected(is_protected(repository, tag.str()));
   // It may be there a moment later.
-  co_return fail(Code::kNotFound, "no tag {}:{}", repository.str(), tag.str());
+  co_return fail(Code::kNotFound, "no tag {}:{}", repository, tag);
 }
 
 net::Task<std::optional<std::vector<TagName>>> tags_that_may_go(Catalog& catalog, Repository repository,
@@ -51,7 +51,7 @@ net::Task<std::optional<std::vector<TagName>>> tags_that_may_go(Catalog& catalog
     if (catalog.protection(repository, tag).from_delete) co_return std::unexpected(is_protected(repository, tag.str()));
   if (names.tags.size() >= state::kNeedsShown)
     co_return fail(Code::kConflict, "at least {} tags reference {}, and {} has protected tags; delete the tags first",
-                   state::kNeedsShown, manifest.str(), repository.str());
+                   state::kNeedsShown, manifest, repository);
   co_return std::move(names.tags);
 }
 

@@ -47,14 +47,14 @@ net::Task<Inspected> look_at(Catalog& catalog, Repository repository, Descriptor
   if (!body) {
     const bool too_large = body.error().code == Code::kTooLarge;
     const Code code = body.error().code == Code::kNotFound ? Code::kUnavailable : body.error().code;
-    co_return fail(too_large ? Code::kInvalidArgument : code, "manifest {} referenced by the index: {}",
-                   child.digest.str(), body.error().detail);
+    co_return fail(too_large ? Code::kInvalidArgument : code, "manifest {} referenced by the index: {}", child.digest,
+                   body.error().detail);
   }
   auto manifest = Manifest::parse(*body, child.media_type);
   // The index may call it something else than it does itself, which is what it will be served as.
   if (!manifest) manifest = Manifest::parse(*body, "");
   if (!manifest)
-    co_return fail(Code::kInvalidArgument, "manifest {} referenced by the index: {}", child.digest.str(),
+    co_return fail(Code::kInvalidArgument, "manifest {} referenced by the index: {}", child.digest,
                    manifest.error().detail);
   KR_CO_TRY(inspected.missing, co_await translate(catalog, repository, manifest->references));
   ManifestPush push = push_of(std::move(repository), child.digest, body->size(), *std::move(manifest));

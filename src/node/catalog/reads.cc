@@ -92,12 +92,11 @@ net::Task<ManifestContent> content_of(Catalog& catalog, metadata::ManifestRows& 
     if (!found.row && !found.tombstone) {
       KR_CO_TRY(found, co_await find_in_backend(catalog, repository, digest, Intent::kRead, is_tagged));
     }
-    if (!found.row || found.row->opaque())
-      co_return fail(Code::kNotFound, "{} has no manifest {}", repository.str(), digest.str());
+    if (!found.row || found.row->opaque()) co_return fail(Code::kNotFound, "{} has no manifest {}", repository, digest);
   }
   if (!is_tagged && found.row->provenance.is_cached() && !catalog.has_upstream(repository)) {
     KR_CO_TRY(const bool is_absent, co_await seems_stranded(catalog, repository, digest));
-    if (is_absent) co_return fail(Code::kNotFound, "{} has no manifest {}", repository.str(), digest.str());
+    if (is_absent) co_return fail(Code::kNotFound, "{} has no manifest {}", repository, digest);
   }
   auto body = co_await catalog.read_body(std::move(repository), digest);
   // The row says that the manifest exists, so missing bytes are an outage and never a 404.
@@ -148,8 +147,8 @@ net::Task<TagRead> Catalog::tag(QualifiedTag name, Consistency consistency) {
 net::Task<ManifestContent> Catalog::tagged_manifest(Available& available, QualifiedTag name, Consistency consistency) {
   KR_CO_TRY(TagFound found, co_await resolve(available, name, consistency));
   if (!found.row && found.stale)
-    co_return fail(Code::kUnavailable, "tag {} is unknown to a possibly stale replica", name.str());
-  if (!found.row) co_return fail(Code::kNotFound, "tag {} not found", name.str());
+    co_return fail(Code::kUnavailable, "tag {} is unknown to a possibly stale replica", name);
+  if (!found.row) co_return fail(Code::kNotFound, "tag {} not found", name);
   metadata::ManifestRows& rows = reader(available, consistency).manifests;
   KR_CO_TRY(ManifestContent image, co_await content_of(*this, rows, name.repository, found.row->digest, true));
   image.revision = found.row->revision;
@@ -222,7 +221,7 @@ net::Task<metadata::TagHistory> Catalog::history(QualifiedTag name) {
   KR_CO_TRY(auto recorded, co_await metadata::recorded_history(metadata_, name));
   if (!recorded.events.empty()) co_return recorded;  // also during the backend's outage
   KR_CO_CHECK(imported);
-  co_return fail(Code::kNotFound, "tag {} has no history", name.str());
+  co_return fail(Code::kNotFound, "tag {} has no history", name);
 }
 
 net::Task<bool> Catalog::is_absent_locally(Repository repository, content::Reference reference) {

@@ -54,7 +54,7 @@ net::Task<std::optional<std::vector<registry::Referrer>>> in_fallback_tag(Catalo
   const auto entries = index.is_object() ? index.find("manifests") : index.end();
   if (!index.is_object() || entries == index.end() || !entries->is_array()) co_return found;
   if (entries->size() > kManifestReferencesMax)
-    co_return fail(Code::kTooLarge, "the tag {} exceeds the limit of {} referrers", tag->str(), kManifestReferencesMax);
+    co_return fail(Code::kTooLarge, "the tag {} exceeds the limit of {} referrers", *tag, kManifestReferencesMax);
   for (const nlohmann::json& entry : *entries) {
     if (!entry.is_object()) continue;
     const auto name = DigestName::parse(text_of(entry, "digest"));
@@ -128,7 +128,7 @@ net::Task<registry::ReferrersPage> Catalog::referrers(Repository repository, Dig
   Result<ImportedList> imported;
   if (importer_) imported = co_await importer_->referrers(repository, subject);
   if (!imported)
-    log::info("blobs.backend_not_listed", "repository={} error=\"{}\"", repository.str(), imported.error().detail);
+    log::info("blobs.backend_not_listed", "repository={} error=\"{}\"", repository, imported.error().detail);
   metadata::Available available(metadata_);
   metadata::ManifestRows& rows = reader(available, Consistency::kConfigured).manifests;
   KR_CO_TRY(auto answer, co_await rows.list_referrers(repository, subject.key(), after));

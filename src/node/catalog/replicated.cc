@@ -12,7 +12,7 @@ constexpr int kReplicatedTagTries = 5;  // while pushes come in between
 
 void tell_conflict(const Catalog& catalog, const ReplicatedTag& told, const state::Outcome& outcome) {
   conflicts().add();
-  const std::string name = fmt::format("{}:{}", told.repository.str(), told.tag.str());
+  const std::string name = fmt::format("{}:{}", told.repository, told.tag);
   const std::string kept = outcome.tag ? outcome.tag->digest.str() : "its delete";
   log::warn("replication.conflict", "tag={} kept=\"{}\" lost={} from={}", name, kept, outcome.detail, told.from);
   if (catalog.policy().conflict)
@@ -108,7 +108,7 @@ net::Task<Versioned> versioned_tag(Catalog& catalog, Repository repository, TagN
     // Refused where the tag has moved meanwhile: read again, as after success.
     KR_CO_CHECK(co_await client.propose(command));
   }
-  co_return fail(Code::kOverloaded, "tag {}:{} keeps changing; try again", repository.str(), tag.str());
+  co_return fail(Code::kOverloaded, "tag {}:{} keeps changing; try again", repository, tag);
 }
 
 net::Task<bool> was_deleted_after(Catalog& catalog, Repository repository, std::variant<TagName, Digest> reference,

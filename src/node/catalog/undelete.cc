@@ -26,7 +26,7 @@ net::Task<ManifestPush> push_again(Catalog& catalog, Repository repository, Dige
   KR_CO_CHECK(catalog.check_writable(repository));
   const auto body = co_await read_manifest(catalog, repository, digest);
   if (!body && body.error().code == Code::kNotFound)
-    co_return fail(Code::kNotFound, "manifest {} has been garbage-collected; push it again", digest.str());
+    co_return fail(Code::kNotFound, "manifest {} has been garbage-collected; push it again", digest);
   if (!body) co_return std::unexpected(body.error());
   KR_CO_TRY(auto manifest, Manifest::parse(*body, ""));
   KR_CO_TRY(const auto unknown, co_await translate(catalog, repository, manifest.references));
@@ -96,7 +96,7 @@ net::Task<Undeleted> undelete(Catalog& catalog, Repository repository, std::vari
     KR_CO_TRY(const auto known,
               co_await metadata::ask(client, client.shards().of(repository), question, Read::kLinearizable));
     if (known.tags.empty())
-      co_return fail(Code::kNotFound, "tag {}:{} has no recent deletion to undo", repository.str(), tag->str());
+      co_return fail(Code::kNotFound, "tag {}:{} has no recent deletion to undo", repository, *tag);
     back.manifest = known.tags.front().row.digest;
     tags.push_back(*tag);
   } else {
@@ -125,8 +125,8 @@ net::Task<Undeleted> undelete(Catalog& catalog, Repository repository, std::vari
     if (pushed.what == Written::What::kStored) {
       back.tags.push_back(one);
     } else if (tag != nullptr) {
-      co_return fail(Code::kConflict, "tag {}:{} was pushed again after its deletion and now references {}",
-                     repository.str(), one.str(), pushed.tag ? pushed.tag->digest.str() : "another manifest");
+      co_return fail(Code::kConflict, "tag {}:{} was pushed again after its deletion and now references {}", repository,
+                     one.str(), pushed.tag ? pushed.tag->digest.str() : "another manifest");
     }
   }
   push.tags = back.tags;

@@ -199,7 +199,7 @@ net::Task<registry::RemoveOutcome> Catalog::remove(Repository repository, conten
     if (precondition.any()) {
       KR_CO_TRY(const auto found, co_await find_manifest(*this, repository, *digest));
       if (!found.row || found.row->opaque())
-        co_return fail(Code::kNotFound, "{} has no manifest {}", repository.str(), digest->str());
+        co_return fail(Code::kNotFound, "{} has no manifest {}", repository, *digest);
     }
     const registry::TagValue itself{*digest, 0};
     if (!precondition.holds(itself)) co_return registry::RemoveOutcome::lost_to(itself);
@@ -212,7 +212,7 @@ net::Task<registry::RemoveOutcome> Catalog::remove(Repository repository, conten
   };
   KR_CO_TRY(const Written written, co_await write_tag_if(*this, name, std::move(precondition), attempt));
   // A missing tag is a 404, whatever was expected of it.
-  if (written.lost() && !written.winner) co_return fail(Code::kNotFound, "tag {} not found", name.str());
+  if (written.lost() && !written.winner) co_return fail(Code::kNotFound, "tag {} not found", name);
   co_return registry::RemoveOutcome{written.lost(), written.winner};
 }
 
@@ -222,13 +222,13 @@ net::Task<Written> Catalog::delete_tag(Repository repository, TagName tag, Expec
   state::DeleteTag command{repository, tag, expect, backing(repository, tag).hides, metadata_.remembers()};
   KR_CO_TRY(const auto outcome, co_await propose_deletion(*this, std::move(command), tag.str(), std::move(request)));
   if (outcome.done() || outcome.refusal == state::Refusal::kRevision) co_return Written::of(outcome);
-  co_return std::unexpected(state::error_of(outcome, fmt::format("delete of tag {}:{}", repository.str(), tag.str())));
+  co_return std::unexpected(state::error_of(outcome, fmt::format("delete of tag {}:{}", repository, tag)));
 }
 
 net::Task<std::uint32_t> Catalog::delete_manifest(Repository repository, Digest manifest, RequestInfo request,
                                                   bool releases) {
   const bool tombstone = backing(repository, std::nullopt).hides;
-  const std::string what = fmt::format("delete of manifest {}@{}", repository.str(), manifest.str());
+  const std::string what = fmt::format("delete of manifest {}@{}", repository, manifest);
   KR_CO_CHECK(co_await prepare_manifest_delete(*this, repository, manifest));
   // An index that was stored without `listed` rows keeps what it lists once it has them.
   state::ListReferrers question{repository, manifest, std::nullopt, 1};

@@ -22,7 +22,7 @@ net::Task<Digest> content_of(Client& client, DigestName name) {
   if (near && *near) co_return **near;
   KR_CO_TRY(const auto found, co_await read_alias(client, name.key(), Read::kLinearizable));
   if (found) co_return *found;
-  co_return fail(Code::kNotFound, "no content has the digest {}", name.str());
+  co_return fail(Code::kNotFound, "no content has the digest {}", name);
 }
 
 net::Task<> put_alias(Client& client, DigestName name, Digest content) {

@@ -51,14 +51,14 @@ net::Task<BlobRow> BlobRows::touch_in(Repository repository, Digest digest) {
 net::Task<BlobRow> BlobRows::renew(std::optional<Repository> in, Digest digest) {
   for (int tries = 0; tries < 3; ++tries) {
     KR_CO_TRY(auto found, co_await (in ? get_in(*in, digest) : get(digest)));
-    if (!found.readable()) co_return fail(Code::kNotFound, "blob {}", digest.str());
+    if (!found.readable()) co_return fail(Code::kNotFound, "blob {}", digest);
     if (found.row->state == BlobState::kLive) co_return *std::move(found.row);
     state::Renew command{digest};
     KR_CO_TRY(auto outcome, co_await client_.propose(command));
     if (outcome.done() && outcome.blob) co_return *std::move(outcome.blob);
     // Refused: it went, or somebody else renewed it in between. The next read tells.
   }
-  co_return fail(Code::kUnavailable, "blob {}: its record keeps changing", digest.str());
+  co_return fail(Code::kUnavailable, "blob {}: its record keeps changing", digest);
 }
 
 net::Task<BlobRow> BlobRows::mount(Repository repository, Digest digest) {
@@ -68,7 +68,7 @@ net::Task<BlobRow> BlobRows::mount(Repository repository, Digest digest) {
   KR_CO_TRY(auto outcome, co_await client_.propose(command));
   if (outcome.refusal == state::Refusal::kWrongState)
     outcome.refusal = state::Refusal::kNoRecord;  // a push that has not ended
-  co_return blob_of(std::move(outcome), fmt::format("mount of {}", digest.str()));
+  co_return blob_of(std::move(outcome), fmt::format("mount of {}", digest));
 }
 
 net::Task<std::vector<Repository>> BlobRows::get_members(Digest digest) {
@@ -90,7 +90,7 @@ net::Task<MetaInfo> BlobRows::get_metainfo(Digest digest) {
   auto local = co_await ask(client_, shard, question, Read::kLocal);
   if (local && local->row) co_return local->row->metainfo(digest);
   KR_CO_TRY(auto answer, co_await ask(client_, shard, question, Read::kLinearizable));
-  if (!answer.row) co_return fail(Code::kNotFound, "no blob {}", digest.str());
+  if (!answer.row) co_return fail(Code::kNotFound, "no blob {}", digest);
   co_return answer.row->metainfo(digest);
 }
 
@@ -102,7 +102,7 @@ net::Task<BlobRow> BlobRows::arrive(Digest digest, PushId push, std::optional<Re
   begins.mark_for = std::max(client_.options().hold, kPlacedWithin);
   auto proposing = client_.propose(
       state::ArriveIn{begins, std::move(repository).value_or(Repository()), options.is_kept, options.is_charged});
-  co_return co_await blob_after(std::move(proposing), fmt::format("push of {}", digest.str()));
+  co_return co_await blob_after(std::move(proposing), fmt::format("push of {}", digest));
 }
 
 net::Task<BlobCommitted> BlobRows::commit(state::Commit command) {
@@ -111,7 +111,7 @@ net::Task<BlobCommitted> BlobRows::commit(state::Commit command) {
   command.mark_for = client_.options().hold;
   KR_CO_TRY(auto outcome, co_await client_.propose(command));
   const bool differs = outcome.metainfo_differs;
-  KR_CO_TRY(BlobRow row, blob_of(std::move(outcome), fmt::format("push of {}", digest.str())));
+  KR_CO_TRY(BlobRow row, blob_of(std::move(outcome), fmt::format("push of {}", digest)));
   if (!differs) co_return BlobCommitted{std::move(row), std::move(ours)};
   KR_CO_TRY(MetaInfo theirs, co_await get_metainfo(digest));
   co_return BlobCommitted{std::move(row), std::move(theirs)};
@@ -119,41 +119,39 @@ net::Task<BlobCommitted> BlobRows::commit(state::Commit command) {
 
 net::Task<BlobRow> BlobRows::enter(Digest digest, Holder holder, std::uint64_t generation) {
   state::Enter command{digest, std::move(holder), generation};
-  co_return co_await blob_after(client_.propose(command), fmt::format("enter as holder of {}", digest.str()));
+  co_return co_await blob_after(client_.propose(command), fmt::format("enter as holder of {}", digest));
 }
 
 net::Task<BlobRow> BlobRows::leave(Digest digest, StoreId store, std::uint64_t generation,
                                    std::vector<StoreId> owners) {
   state::Leave command{digest, store, generation, std::move(owners)};
-  co_return co_await blob_after(client_.propose(command), fmt::format("leave as holder of {}", digest.str()));
+  co_return co_await blob_after(client_.propose(command), fmt::format("leave as holder of {}", digest));
 }
 
 net::Task<BlobRow> BlobRows::lost(Digest digest, StoreId store, std::uint32_t owners) {
   state::Lost command{digest, store, owners};
-  co_return co_await blob_after(client_.propose(command), fmt::format("recording a lost replica of {}", digest.str()));
+  co_return co_await blob_after(client_.propose(command), fmt::format("recording a lost replica of {}", digest));
 }
 
 net::Task<BlobRow> BlobRows::suspect(Digest digest, StoreId store) {
   state::Suspect command{digest, store};
-  co_return co_await blob_after(client_.propose(command),
-                                fmt::format("recording a corrupt replica of {}", digest.str()));
+  co_return co_await blob_after(client_.propose(command), fmt::format("recording a corrupt replica of {}", digest));
 }
 
 net::Task<BlobRow> BlobRows::backed(Digest digest, std::string backend) {
   state::Backed command{digest, std::move(backend)};
-  co_return co_await blob_after(client_.propose(command), fmt::format("write-back of {}", digest.str()));
+  co_return co_await blob_after(client_.propose(command), fmt::format("write-back of {}", digest));
 }
 
 net::Task<BlobRow> BlobRows::unbacked(Digest digest, std::string backend) {
   state::Unbacked command{digest, std::move(backend)};
-  co_return co_await blob_after(client_.propose(command),
-                                fmt::format("recording that a backend lost {}", digest.str()));
+  co_return co_await blob_after(client_.propose(command), fmt::format("recording that a backend lost {}", digest));
 }
 
 net::Task<> BlobRows::remove(Digest digest) {
   state::DeleteBlob command{digest};
   KR_CO_TRY(auto outcome, co_await client_.propose(command));
-  if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, fmt::format("delete of {}", digest.str())));
+  if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, fmt::format("delete of {}", digest)));
   co_return Result<>();
 }
 
@@ -168,15 +166,15 @@ net::Task<> BlobRows::remove_in(Repository repository, Digest digest) {
     if (outcome.done()) co_return Result<>();
     const auto needed_by = Digest::parse(outcome.detail);
     if (outcome.refusal != state::Refusal::kReferenced || !needed_by)
-      co_return std::unexpected(state::error_of(outcome, fmt::format("delete of {}", digest.str())));
+      co_return std::unexpected(state::error_of(outcome, fmt::format("delete of {}", digest)));
     KR_CO_TRY(const auto manifest, co_await client_.manifests.get(repository, *needed_by));
     if (manifest.row)
       co_return fail(Code::kConflict, "manifest {} of this repository references the blob; delete the manifest first",
-                     needed_by->str());
+                     *needed_by);
     // Deleted a moment ago, and a task takes its references away; or its push goes on.
     if (system_clock().monotonic() - began > kReferencesGoWithin)
       co_return fail(Code::kConflict, "manifest {} is being pushed, or was deleted a moment ago; try again",
-                     needed_by->str());
+                     *needed_by);
     KR_CO_CHECK(co_await net::sleep_for(pause));
   }
 }
@@ -203,7 +201,7 @@ net::Task<std::optional<BlobRow>> BlobRows::collect(state::Task task, std::optio
                          client_.options().purged_backends};
   KR_CO_TRY(auto outcome, co_await client_.propose(command));
   if (!outcome.done())
-    co_return std::unexpected(state::error_of(outcome, fmt::format("garbage collection of {}", digest.str())));
+    co_return std::unexpected(state::error_of(outcome, fmt::format("garbage collection of {}", digest)));
   co_return std::move(outcome.blob);
 }
 

@@ -31,7 +31,7 @@ net::Task<WalkRow> look_at_indexes(catalog::Catalog& catalog, ShardId shard, std
     KR_CO_TRY(const auto lacking, co_await complete_index(catalog, index));
     if (lacking.empty()) continue;
     log::warn("upgrade.image_incomplete", "index={}@{} names={} of={} what=\"some of its blobs are missing\"",
-              index.repository.str(), index.manifest.str(), lacking.front().str(), lacking.size());
+              index.repository, index.manifest, lacking.front().str(), lacking.size());
   }
   if (page.last)
     co_return WalkRow{.stage = WalkStage::kIndexes, .repository = page.last->repository, .last = page.last->manifest};

@@ -46,8 +46,8 @@ class ReferenceChecker {
     ++result_.tags;
     KR_TRY(const auto manifest, rows_.get(state::kManifests, {repository, tag.digest}));
     if (!manifest || manifest->tombstone)
-      add("manifest_missing", fmt::format("{}:{}", repository.str(), name.str()),
-          fmt::format("manifest {} has no record", tag.digest.str()));
+      add("manifest_missing", fmt::format("{}:{}", repository, name),
+          fmt::format("manifest {} has no record", tag.digest));
     return {};
   }
 
@@ -69,12 +69,12 @@ class ReferenceChecker {
     const state::ShardRows rows(view_, shard);
     KR_TRY(const auto record, rows.get(state::kBlobs, {digest}));
     KR_TRY(const bool reference, rows.has(state::kRefs, {digest, from.repository, from.manifest, from.push}));
-    const std::string subject = fmt::format("{}@{}", from.repository.str(), from.manifest.str());
+    const std::string subject = fmt::format("{}@{}", from.repository, from.manifest);
     if (!record || !record->readable()) {
       if (from.push.is_import()) return {};  // fetched from the backend when it is first pulled
-      add("blob_missing", subject, fmt::format("blob {} has no record", digest.str()));
+      add("blob_missing", subject, fmt::format("blob {} has no record", digest));
     } else if (!reference) {
-      add("reference_missing", subject, fmt::format("blob {} is not protected from garbage collection", digest.str()));
+      add("reference_missing", subject, fmt::format("blob {} is not protected from garbage collection", digest));
     }
     return {};
   }
@@ -124,4 +124,4 @@ Result<ShardCheck> check_shard(const kv::View& view, kv::ShardId shard, const st
   return ReferenceChecker(view, shards, shard, blobs, store).run();
 }  // namespace kraken::offline
 
-}  // namespace kraken::admin
+}  // namespace kraken::offline

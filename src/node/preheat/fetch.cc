@@ -27,7 +27,7 @@ net::Task<> begin_fetch(blobs::Service& blobs, content::Checked blob) {
 net::Task<> fetch_to_owners(blobs::Service& blobs, IsUp is_up, content::Checked blob) {
   KR_CO_CHECK(co_await fetch_from_backend(blobs, blob));
   const std::vector<std::string> owners = blobs.placement.owners(blob.digest);
-  Result<> result = fail(Code::kUnavailable, "all owners of {} are down", blob.digest.str());
+  Result<> result = fail(Code::kUnavailable, "all owners of {} are down", blob.digest);
   for (const std::string& owner : owners) {
     if (!is_up(owner)) continue;
     const auto copied = co_await blobs.placement.ensure_on(owner, blob.digest);

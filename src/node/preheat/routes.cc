@@ -97,12 +97,11 @@ net::Task<Job> start_job(Service& service, const RequestHead& head, api::Preheat
       request.image.size() > repository.str().size() ? request.image.substr(repository.str().size() + 1) : "latest";
   if (service.deps.check_public) KR_CO_CHECK(co_await service.deps.check_public(repository, "manifests/" + reference));
   if (!may_see(head, repository.str()))
-    co_return fail(Code::kDenied, "preheat requires pull permission on {}", repository.str());
+    co_return fail(Code::kDenied, "preheat requires pull permission on {}", repository);
   // It can evict other images from the agents' caches.
   if (!request.agents.empty() && !may(head, http::Verb::kPush, repository.str()) &&
       !may(head, http::Verb::kPreheat, repository.str()))
-    co_return fail(Code::kDenied, "preheating agents requires push, preheat or admin permission on {}",
-                   repository.str());
+    co_return fail(Code::kDenied, "preheating agents requires push, preheat or admin permission on {}", repository);
   if (message_text(request.include).size() > kIncludeBytesMax ||
       std::ranges::any_of(request.include, &std::string::empty))
     co_return fail(Code::kInvalidArgument, "file patterns must not be empty, or exceed {} bytes in total",

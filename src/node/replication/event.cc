@@ -51,7 +51,7 @@ json target_of(const Event& event, const std::string& address) {
     target["mediaType"] = *event.media_type;
     target["size"] = target["length"] = event.size;
   }
-  target["url"] = fmt::format("{}/v2/{}/manifests/{}", address, event.repository.str(), event.digest.str());
+  target["url"] = fmt::format("{}/v2/{}/manifests/{}", address, event.repository, event.digest);
   return target;
 }
 

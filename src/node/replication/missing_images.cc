@@ -50,7 +50,7 @@ net::Task<std::string> MissingImages::get_here(catalog::MissingImages missing) {
 
   std::vector<std::shared_ptr<blobs::Run>> runs;
   for (const Digest& digest : missing.manifests) {
-    const std::string name = fmt::format("{}@{}", missing.repository.str(), digest.str());
+    const std::string name = fmt::format("{}@{}", missing.repository, digest);
     runs.push_back(runs_.start(scope_, name, [this, repository = missing.repository, digest, remotes](auto) {
       return get_one(repository, digest, remotes);
     }));
@@ -85,7 +85,7 @@ net::Task<void> MissingImages::get_one(Repository repository, Digest digest, std
   if (!place) co_return std::unexpected(place.error());
   KR_CO_TRY(Image image, co_await find(std::move(repository), digest, std::move(remotes)));
   const std::string remote = image.remote;
-  const std::string name = fmt::format("{}@{}", image.repository.str(), digest.str());
+  const std::string name = fmt::format("{}@{}", image.repository, digest);
   if (auto taken = co_await take(std::move(image), 1); !taken)
     co_return std::unexpected(std::move(taken).error().within(remote));
   log::info("replication.image_from_remote", "remote={} image={} what=\"referenced by an index\"", remote, name);
@@ -128,7 +128,7 @@ net::Task<MissingImages::Image> MissingImages::read(std::string remote, Reposito
   KR_CO_TRY(std::string text, co_await backend::read_small(std::move(download), kManifestBytesMax));
   const DigestName given = name.is_sha512() ? DigestName::sha512_of(text) : DigestName(Digest::of(text));
   if (given != name)
-    co_return fail(Code::kDigestMismatch, "digest mismatch in manifest {} received from the remote", name.str());
+    co_return fail(Code::kDigestMismatch, "digest mismatch in manifest {} received from the remote", name);
   co_return Image{std::move(remote), std::move(repository), std::move(name), std::move(text)};
 }
 

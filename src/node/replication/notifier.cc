@@ -49,7 +49,8 @@ struct Notifier::Impl {
                .woken_by = &event});
     scope.add(
         leadership_.follow("notifications.leadership", [this](ShardId shard, bool /*leads*/) { mark_due(shard); }));
-    scope.add({.name = "notifications.unknown", .step = [this] { return drop_unknown(); }, .every = kUnknownEndpointKeep});
+    scope.add(
+        {.name = "notifications.unknown", .step = [this] { return drop_unknown(); }, .every = kUnknownEndpointKeep});
   }
 
   void mark_due(ShardId shard);
@@ -159,7 +160,7 @@ net::Task<void> Notifier::Impl::tell(Lane& lane, ShardId shard) {
         count_dropped(*endpoint);
         log::warn("notifications.dropped",
                   "endpoint={} repository={} what=\"the event expired before it could be delivered\"",
-                  lane.client.endpoint().settings.name, task.row.repository.str());
+                  lane.client.endpoint().settings.name, task.row.repository);
       } else if (known->covers(endpoint, task.row.repository)) {
         const auto sent = co_await send(lane, shard, task, age);
         if (!sent) {

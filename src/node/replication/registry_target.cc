@@ -84,13 +84,13 @@ net::Task<std::optional<Digest>> RegistryTarget::tags_checksum(Repository reposi
   KR_CO_TRY(auto response, co_await server_.ask_well(request_of(http::Method::kGet, path), repository.str()));
   KR_CO_TRY(const std::string text, co_await response.read_all(kAnswerBytesMax));
   const auto body = parse_message<TagsChecksum>(text);
-  if (!body) co_return fail(Code::kProtocol, "{} sent no checksum of the tags of {}", server_.host(), repository.str());
+  if (!body) co_return fail(Code::kProtocol, "{} sent no checksum of the tags of {}", server_.host(), repository);
   co_return body->checksum;
 }
 
 net::Task<std::unique_ptr<backend::Download>> RegistryTarget::open(Repository repository, DigestName name,
                                                                    std::uint64_t offset) {
-  return server_.open(fmt::format("{}/blobs/{}", repository.str(), name.str()), offset);
+  return server_.open(fmt::format("{}/blobs/{}", repository, name), offset);
 }
 
 net::Task<std::optional<Digest>> RegistryTarget::look_up(Repository repository, std::string reference) {
@@ -177,7 +177,7 @@ net::Task<void> RegistryTarget::send_part(Repository repository, const metadata:
   for (const auto& sent : co_await net::parallel(std::move(platforms), kPlatformsAtOnce)) KR_CO_CHECK(sent);
   for (const auto& sent : co_await net::parallel(std::move(blobs), net::TransferSlots::kSmallAtOnce)) KR_CO_CHECK(sent);
   KR_CO_TRY(auto itself, co_await content_.untagged(repository, digest));
-  if (!itself || itself->is_deleted) co_return fail(Code::kPending, "{} was deleted during replication", digest.str());
+  if (!itself || itself->is_deleted) co_return fail(Code::kPending, "{} was deleted during replication", digest);
   co_return co_await put(*std::move(itself), row.media_type,
                          names.contains(digest) ? std::optional(names.at(digest)) : std::nullopt);
 }
@@ -219,7 +219,7 @@ net::Task<void> RegistryTarget::put(Value value, std::string media_type, std::op
         co_await referrers_.add(value.repository, sha512.value_or(DigestName(*value.manifest)), std::move(text)));
   if (is_kraken() && value.tag && answer.status == 200)
     log::info("replication.later_there", "remote={} tag={} sent={} stands={}", remote_.name(), value.str(),
-              value.manifest->str(), answer.headers.first("Docker-Content-Digest"));
+              *value.manifest, answer.headers.first("Docker-Content-Digest"));
   co_return Result<>();
 }
 
@@ -248,7 +248,7 @@ net::Task<void> RegistryTarget::remove(Value value) {
   KR_CO_TRY(const bool is_gone, co_await try_remove(value));
   if (is_gone) co_return Result<>();
   KR_CO_TRY(const bool is_early, co_await content_.has_changes_before(value, remote_.name()));
-  if (is_early) co_return fail(Code::kPending, "the delete waits for other changes to {}", value.repository.str());
+  if (is_early) co_return fail(Code::kPending, "the delete waits for other changes to {}", value.repository);
   // Those may have arrived since the first attempt. If it stays now, the remote needs it for content of its own.
   KR_CO_CHECK(co_await try_remove(std::move(value)));
   co_return Result<>();

@@ -15,7 +15,7 @@ Remote::Remote(const config::Remote& settings, std::string problem)
 Remote::~Remote() = default;
 
 bool Remote::matches(const Repository& repository, std::string_view reference) const {
-  const std::string name = fmt::format("{}:{}", repository.str(), reference);
+  const std::string name = fmt::format("{}:{}", repository, reference);
   return std::ranges::any_of(match_, [&](const auto& pattern) { return re2::RE2::PartialMatch(name, *pattern); });
 }
 

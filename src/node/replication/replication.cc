@@ -102,7 +102,7 @@ net::Task<void> Replication::add_task(std::string remote, Value value, std::uint
 
 net::Task<void> Replication::send_again(QualifiedTag tag) const {
   KR_CO_TRY(const auto found, co_await content_.metadata().tags.get(tag.repository, tag.tag));
-  if (!found.row) co_return fail(Code::kNotFound, "tag {} not found", tag.str());
+  if (!found.row) co_return fail(Code::kNotFound, "tag {} not found", tag);
   const auto current = lanes();
   for (const auto& lane : current->all) {
     if (!lane->remote().matches(tag.repository, tag.tag.str())) continue;

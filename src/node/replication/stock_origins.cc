@@ -48,13 +48,13 @@ net::Task<std::vector<net::HostPort>> StockOrigins::locations(net::HostPort orig
     all.push_back(std::move(one));
     if (all.size() == kLocationsMax) break;
   }
-  if (all.empty()) co_return fail(Code::kProtocol, "{} returned no origin for {}", origin.host, digest.str());
+  if (all.empty()) co_return fail(Code::kProtocol, "{} returned no origin for {}", origin.host, digest);
   co_return all;
 }
 
 net::Task<void> StockOrigins::send(net::HostPort origin, std::string name, Digest digest) {
   KR_CO_TRY(const auto size, co_await content_.size(digest));
-  if (!size) co_return fail(Code::kPending, "this cluster does not have {}", digest.str());
+  if (!size) co_return fail(Code::kPending, "this cluster does not have {}", digest);
   KR_CO_TRY(const auto places, co_await locations(std::move(origin), digest));
   Result<> sent;
   for (const net::HostPort& place : places) {
@@ -68,11 +68,11 @@ net::Task<std::unique_ptr<backend::Download>> StockOrigins::open(net::HostPort o
                                                                  std::uint64_t offset) {
   KR_CO_TRY(const auto places, co_await locations(std::move(origin), digest));
   const auto download = api::request_for(api::kOrigin.get_blob, {{"ns", name}, {"digest", digest.str()}});
-  Result<http::ClientResponse> answer = fail(Code::kNotFound, "no origin has {}", digest.str());
+  Result<http::ClientResponse> answer = fail(Code::kNotFound, "no origin has {}", digest);
   for (const net::HostPort& place : places) {
     answer = co_await ask(place, to_stock(download));
     if (answer && answer->status == 202) {
-      answer = fail(Code::kUnavailable, "{} is fetching {} from its backend", place.host, digest.str());
+      answer = fail(Code::kUnavailable, "{} is fetching {} from its backend", place.host, digest);
     } else if (answer) {
       answer = co_await backend::accepted(*std::move(answer), place.host);
     }

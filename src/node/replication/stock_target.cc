@@ -17,7 +17,7 @@ constexpr std::size_t kIndexResponseBytesMax = 64 << 10;
 net::Task<std::optional<Digest>> StockTarget::find(Repository repository, std::string reference) {
   // Without a tag there is nothing to lack.
   if (const auto digest = Digest::parse(reference); digest) co_return *digest;
-  const std::string name = fmt::format("{}:{}", repository.str(), reference);
+  const std::string name = fmt::format("{}:{}", repository, reference);
   auto request = to_stock(api::request_for(api::kBuildIndex.get_tag, {{"tag", name}}));
   request.headers.set(std::string(kClusterHeader),
                       content_.metadata().here().cluster);  // else it counts as a pull there

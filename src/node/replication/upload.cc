@@ -45,7 +45,7 @@ net::Task<void> Uploads::send(Repository repository, Digest digest, DigestName n
   auto there = co_await server_.ask_well(
       request_of(http::Method::kHead, server_.path(repository, "blobs/" + name.str())), repository.str());
   if (!there && there.error().code != Code::kNotFound) co_return std::unexpected(std::move(there).error());
-  if (!there && !size) co_return fail(Code::kPending, "this cluster does not have {}", digest.str());
+  if (!there && !size) co_return fail(Code::kPending, "this cluster does not have {}", digest);
   if (!there) KR_CO_CHECK(co_await send_missing(repository, digest, name, size.value_or(0)));
   if (sent_.size() >= kSentMax) sent_.clear();
   sent_.insert_or_assign(digest, std::move(repository));

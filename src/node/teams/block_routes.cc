@@ -17,7 +17,7 @@ constexpr std::size_t kReasonBytesMax = 200;
 /// The manifests that an index lists. kNotFound if no repository has or had the digest.
 net::Task<std::vector<Digest>> children_of(Context& context, Digest digest) {
   KR_CO_TRY(const auto users, co_await context.metadata.blobs.get_users(digest));
-  if (users.empty()) co_return fail(Code::kNotFound, "no repository has {}", digest.str());
+  if (users.empty()) co_return fail(Code::kNotFound, "no repository has {}", digest);
   KR_CO_TRY(const auto blob, co_await context.metadata.blobs.get(digest));
   std::vector<Digest> children;
   if (blob.row && blob.row->size > kManifestBytesMax) co_return children;

@@ -83,7 +83,7 @@ std::string PullSecrets::why_closed(const Repository& repository) const {
       "{0} may hold private images, and the registry that they came from no longer checks pull secrets for it; "
       "configure "
       "that again, or have an administrator run `kraken cache open {0}`",
-      repository.str());
+      repository);
 }
 
 bool PullSecrets::is_private(std::string_view repository) const {
@@ -226,7 +226,7 @@ net::Task<PullSecrets::Judgement> PullSecrets::ask_upstream(Question question, s
         now};
 
   const std::string message = fmt::format("{} returned HTTP {} for {} {} pull secret", place.title(), outcome->status,
-                                          repository.str(), secret.empty() ? "without a" : "with this");
+                                          repository, secret.empty() ? "without a" : "with this");
   Judgement known{{outcome->status, outcome->challenge, message}, now, now + kApprovalLasts, outcome->is_certain};
   // An expired token could not fetch the layers, so its client must be challenged again.
   if (const auto expiry = access::time_at(access::unverified_claims(secret), "exp"))

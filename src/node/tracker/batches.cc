@@ -80,7 +80,7 @@ net::Task<std::string> blob_handout(const http::RequestHead& head, const Deps& d
   if (deps.grants != nullptr && announce.capability) {
     KR_CO_TRY(capability, deps.grants->sign(head, announce.peer.info, permit.name(), digest));
   }
-  co_return fmt::format(R"("{}":{})", digest.str(), announce_json(&peers, deps.announce_interval, nullptr, capability));
+  co_return fmt::format(R"("{}":{})", digest, announce_json(&peers, deps.announce_interval, nullptr, capability));
 }
 
 /// Like `look_up`, it leaves out blobs that are not at hand.

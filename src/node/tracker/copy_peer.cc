@@ -24,7 +24,7 @@ class DownloadReader final : public blobs::SwarmReader {
     for (const std::uint64_t end = offset_ + readable; offset_ < end; offset_ += verified.pieces.back().bytes) {
       const std::uint32_t piece = metainfo().piece_at(offset_);
       const auto sum = download_->checks().sum_of(piece);
-      if (!sum) co_return fail(Code::kCorrupt, "piece {} of {} is corrupt on disk", piece, metainfo().digest.str());
+      if (!sum) co_return fail(Code::kCorrupt, "piece {} of {} is corrupt on disk", piece, metainfo().digest);
       verified.pieces.push_back({metainfo().piece_bytes(piece), *sum});
     }
     if (offset_ == metainfo().length) verified.digest = metainfo().digest;
@@ -54,7 +54,7 @@ net::Task<std::unique_ptr<blobs::SwarmReader>> CopyPeer::join(p2p::Scheduler& sc
   // A poll fails for a lost blob. Its copy would stall and start another fetch, which would start more copies.
   if (info && !info->growth) info = co_await describe(name, digest, {.waits = true});
   if (!info) co_return fail(Code::kUnavailable, "{}", info.error().detail);
-  if (!info->is_hashed()) co_return fail(Code::kUnavailable, "no node has the piece hashes of {}", digest.str());
+  if (!info->is_hashed()) co_return fail(Code::kUnavailable, "no node has the piece hashes of {}", digest);
   co_return std::make_unique<DownloadReader>(scheduler, std::move(name), *std::move(info));
 }
 

@@ -48,7 +48,7 @@ net::Task<std::string> Grants::examine(const http::RequestHead& head, Announce a
     co_return fail(Code::kDenied, "no pull permission on {}", repository);
   KR_CO_TRY(const auto permit, content::Permit::for_request(head, *announce.ns));
   const WallTime now = system_clock().wall();
-  std::string name(Digest::of(fmt::format("{}@{}", repository, announce.digest.str())).raw());
+  std::string name(Digest::of(fmt::format("{}@{}", repository, announce.digest)).raw());
   auto infohash = members_.find(name, now);
   Digest swarm = announce.digest;
   if (announce.is_growing) {
@@ -65,7 +65,7 @@ net::Task<std::string> Grants::examine(const http::RequestHead& head, Announce a
   }
   // Peers are found by the infohash, and the right is to the digest.
   if (announce.infohash != infohash)
-    co_return fail(Code::kNotFound, "the infohash does not match blob {}", announce.digest.str());
+    co_return fail(Code::kNotFound, "the infohash does not match blob {}", announce.digest);
   if (!announce.wants_capability) co_return std::string();
   co_return sign(head, announce.peer, repository, swarm);
 }

@@ -102,7 +102,7 @@ net::Task<bool> CacheExpiry::forget(Use use, Due due) const {
     const auto is_there = co_await options_.can_fetch(use);
     if (!is_there && is_there.error().code == Code::kCancelled) co_return is_there;
     if (!is_there.value_or(false)) {
-      log::info("cache.kept", "image={}@{} why=\"{}\"", repository.str(), manifest.str(),
+      log::info("cache.kept", "image={}@{} why=\"{}\"", repository, manifest,
                 is_there ? "its upstream no longer has it" : is_there.error().detail);
       co_return false;
     }

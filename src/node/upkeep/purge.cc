@@ -80,7 +80,7 @@ net::Task<void> Purge::step(Due due) {
     if (standing != key) co_return Result<>();
     if (may_delete) {
       auto removed = co_await place->backend->remove(place->layout.blob("", row.digest));
-      if (removed) log::info("tasks.blob_purged", "digest={} backend={}", row.digest.str(), place->name);
+      if (removed) log::info("tasks.blob_purged", "digest={} backend={}", row.digest, place->name);
       if (!removed && removed.error().code != Code::kUnsupported) co_return removed;
     }
   }

@@ -261,7 +261,7 @@ class RegistryImport {
     if (!row || row->digest == image.digest || row->provenance.is_cached()) co_return row;
     if (row->move.revision == row->revision && row->move.change.actor == actor_of(pair)) co_return row;
     co_return fail(Code::kConflict, "it was pushed here as {}, and the registry has {}; delete it here to import that",
-                   row->digest.str(), image.digest.str());
+                   row->digest, image.digest);
   }
 
   net::Task<> resolve_difference(ImportPair& pair, ImageName image, std::optional<metadata::TagRow> row) {

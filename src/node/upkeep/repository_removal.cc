@@ -136,7 +136,7 @@ net::Task<RepositoryContent> content_of(catalog::Catalog& catalog, Repository re
   for (auto pages = tag_pages(metadata, repository, kRemovalPage); pages.has_next();) {
     KR_CO_TRY(const auto page, co_await pages.next());
     if (!page.repository_known && !imported) co_return fail(Code::kUnavailable, "{}", imported.error().detail);
-    if (!page.repository_known) co_return fail(Code::kNotFound, "repository {} not found", repository.str());
+    if (!page.repository_known) co_return fail(Code::kNotFound, "repository {} not found", repository);
     content.tags += page.tags.size();
   }
   std::optional after = NamedManifest{repository, Digest()};

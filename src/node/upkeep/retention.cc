@@ -125,7 +125,7 @@ net::Task<void> Retention::execute(jobs::Run& run, ShardId shard, bool is_schedu
     log::warn("retention.held",
               "repository={} tags={} of={} what=\"skipped because most tags would be deleted; run `kraken retention "
               "run` to delete them\"",
-              held.repository.str(), held.going, held.tags);
+              held.repository, held.going, held.tags);
   std::erase_if(found.going, [&](const Going& going) {
     return going.tag && std::ranges::count(found.held, going.repository, &RetentionPlan::Held::repository) > 0;
   });
@@ -286,7 +286,7 @@ net::Task<bool> Retention::remove(const Going& going) const {
     KR_CO_TRY(const bool has_gone, co_await catalog_.delete_unneeded(going.repository, going.manifest));
     if (!has_gone) co_return false;
     removed("manifest").add();
-    log::info("retention.manifest_removed", "repository={} manifest={}", going.repository.str(), going.manifest.str());
+    log::info("retention.manifest_removed", "repository={} manifest={}", going.repository, going.manifest);
   }
   bool has_gone = !going.tag;
   for (const NamedTag& tag : tags) {
@@ -298,8 +298,7 @@ net::Task<bool> Retention::remove(const Going& going) const {
     if (!deleted || deleted->lost()) continue;
     has_gone = true;
     removed("tag").add();
-    log::info("retention.tag_removed", "tag={}:{} manifest={}", going.repository.str(), tag.tag.str(),
-              tag.row.digest.str());
+    log::info("retention.tag_removed", "tag={}:{} manifest={}", going.repository, tag.tag, tag.row.digest);
   }
   co_return has_gone;
 }

@@ -185,7 +185,7 @@ net::Task<WriteBack::Again> WriteBack::write_found(const Due& due, std::string n
     done.settled_at = now() + options_.late_max;
     co_return std::unexpected(std::move(written).error().within(place->title()));
   }
-  log::info("tasks.tag_written_back", "tag={} digest={} backend={}", name, row.digest.str(), place->name);
+  log::info("tasks.tag_written_back", "tag={} digest={} backend={}", name, row.digest, place->name);
   if (began < done.settled_at && !mutant(Mutant::kWrittenOnce)) co_return done.settled_at - now();
   co_return std::nullopt;
 }
@@ -229,7 +229,7 @@ net::Task<void> WriteBack::write_manifest(Repository repository, Digest manifest
   for (const auto& part : parts.manifests) {
     entries.emplace_back(linking_, part.digest);
     KR_CO_TRY(const auto found, co_await metadata_.manifests.get(repository, part.digest));
-    if (found.tombstone) co_return fail(Code::kPending, "{} was deleted during its write-back", part.digest.str());
+    if (found.tombstone) co_return fail(Code::kPending, "{} was deleted during its write-back", part.digest);
   }
   auto linked = told(*place, co_await write_links(*place, repository, parts));
   if (!linked) co_return std::unexpected(std::move(linked).error().within(place->title()));
@@ -263,7 +263,7 @@ net::Task<void> WriteBack::unlink_manifest(const backend::Place& place, Reposito
   if (!place.deletes) co_return Result<>();
   KR_CO_TRY(const auto found, co_await metadata_.manifests.get(repository, manifest));
   if (!found.tombstone) co_return Result<>();
-  if (linking_.contains(manifest)) co_return fail(Code::kPending, "{} is still being written back", manifest.str());
+  if (linking_.contains(manifest)) co_return fail(Code::kPending, "{} is still being written back", manifest);
   KR_CO_CHECK(co_await write_version(place, repository, {}, manifest));
   KR_CO_CHECK(co_await place.backend->put(place.layout.deletion_marker(repository, manifest), manifest.str()));
   std::vector<std::string> links{place.layout.manifest_link(repository, manifest)};
@@ -275,7 +275,7 @@ net::Task<void> WriteBack::unlink_manifest(const backend::Place& place, Reposito
   }
   written_.erase(repository.str() + "@" + manifest.str());
   KR_CO_TRY(const auto after, co_await metadata_.manifests.get(repository, manifest));
-  if (after.row) co_return fail(Code::kPending, "manifest {} was pushed again during its deletion", manifest.str());
+  if (after.row) co_return fail(Code::kPending, "manifest {} was pushed again during its deletion", manifest);
   co_return Result<>();
 }
 

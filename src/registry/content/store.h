@@ -76,7 +76,7 @@ class Manifests {
   virtual net::Task<ManifestContent> get(Permit permit, Reference reference) = 0;
   virtual net::Task<ManifestContent> get_stale(Permit permit, TagName tag) = 0;
   virtual net::Task<ManifestContent> get_upstream(Permit /*permit*/, TagName tag) {
-    co_return fail(Code::kNotFound, "tag {} has no upstream", tag.str());
+    co_return fail(Code::kNotFound, "tag {} has no upstream", tag);
   }
   virtual net::Task<bool> is_absent_locally(Permit /*permit*/, Reference /*reference*/) { co_return false; }
   virtual bool has_upstream(const Repository& /*repository*/) const { return false; }

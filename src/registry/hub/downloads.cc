@@ -170,7 +170,7 @@ net::Task<> send_file(http::Exchange& exchange, http::Headers headers, FileSourc
   FileResponse response(exchange, std::move(headers), std::move(source), *range);
   const auto result = co_await response.send();
   if (result || !response.has_client() || result.error().code == Code::kCancelled) co_return result;
-  log::warn("hub.download_failed", "digest={} error=\"{}\"", file.digest.str(), result.error().detail);
+  log::warn("hub.download_failed", "digest={} error=\"{}\"", file.digest, result.error().detail);
   if (exchange.started()) co_return result;
   const Error error = result.error().within(file.path);
   co_return co_await registry::send(exchange,

@@ -72,7 +72,7 @@ Result<TagName> tag_of(std::string_view revision) {
 Result<std::string> revision_of(const TagName& tag) {
   const std::string revision = unescaped(tag.str());
   if (!is_dots(revision) && !revision.contains("..") && tag_of(revision).value_or(TagName()) == tag) return revision;
-  return fail(Code::kNotFound, "{} is not the name of a revision", tag.str());
+  return fail(Code::kNotFound, "{} is not the name of a revision", tag);
 }
 
 Result<TagName> tag_of_part(const Part& part) {

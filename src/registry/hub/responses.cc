@@ -88,7 +88,7 @@ http::Answer no_entry(const Request& request, const Revision& revision) {
 }
 
 std::string lfs_pointer(const artifact::File& file) {
-  return fmt::format("version https://git-lfs.github.com/spec/v1\noid {}\nsize {}\n", file.digest.str(), file.bytes);
+  return fmt::format("version https://git-lfs.github.com/spec/v1\noid {}\nsize {}\n", file.digest, file.bytes);
 }
 
 http::Answer info_of(const Request& request, const Revision& revision, std::string_view description) {

@@ -136,7 +136,7 @@ net::Task<Import> Revisions::await_import(ImportRequest request) {
     KR_CO_TRY(const Import found, co_await imports_.poll(request));
     if (found.state != ImportState::kRunning) co_return found;
   }
-  co_return fail(Code::kUnavailable, "{} is still being imported; try again later", request.name.str());
+  co_return fail(Code::kUnavailable, "{} is still being imported; try again later", request.name);
 }
 
 net::Task<Revisions::Found> Revisions::read_polled(const content::Permit& permit, Request request, TagName tag,

@@ -20,7 +20,7 @@ std::optional<DigestName> sha512_in(const http::Exchange& exchange) {
 
 net::Task<Digest> Handlers::content_of(DigestName name) {
   if (const auto digest = name.sha256()) co_return *digest;
-  if (interfaces_.aliases == nullptr) co_return fail(Code::kNotFound, "digest {} not found", name.str());
+  if (interfaces_.aliases == nullptr) co_return fail(Code::kNotFound, "digest {} not found", name);
   co_return co_await interfaces_.aliases->find(std::move(name));
 }
 
@@ -39,7 +39,7 @@ net::Task<> Handlers::get_digest(http::Exchange& exchange, api::ByDigest query) 
         std::ranges::any_of(members, [&](const Repository& one) { return permits(http::Verb::kPull, one.str()); });
     // The same error whether the digest is hidden or absent.
     if (content ? !may_pull : content.error().code == Code::kNotFound)
-      content = fail(Code::kNotFound, "digest {} not found", name->str());
+      content = fail(Code::kNotFound, "digest {} not found", *name);
   }
   if (!content) co_return co_await send(exchange, answer_of(content.error(), kBlobErrors));
   auto headers = base_headers();

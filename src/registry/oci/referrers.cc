@@ -61,7 +61,7 @@ net::Task<> Handlers::list_referrers(http::Exchange& exchange, Repository reposi
   if (!type.empty()) headers.add("OCI-Filters-Applied", "artifactType");
   if (cut)
     headers.add("Link", link_as_asked(exchange.request(),
-                                      fmt::format("</v2/{}/referrers/{}?last={}{}>; rel=\"next\"", repository.str(),
+                                      fmt::format("</v2/{}/referrers/{}?last={}{}>; rel=\"next\"", repository,
                                                   subject.str(), http::query_escape(after->str()),
                                                   type.empty() ? "" : "&artifactType=" + http::query_escape(type))));
   co_return co_await exchange.reply(

@@ -117,7 +117,7 @@ net::Task<std::string> md5_of(net::FilePool& files, File file) {
     offset += got;
   }
   if (sha256.finish() != file.digest)
-    co_return fail(Code::kDigestMismatch, "the file does not match digest {}", file.digest.str());
+    co_return fail(Code::kDigestMismatch, "the file does not match digest {}", file.digest);
   co_return md5.finish();
 }
 

@@ -308,8 +308,8 @@ net::Task<std::string> Registry::tag(std::string key) {
     digest = Digest::of(body);
   }
   const WallTime now = system_clock().wall();
-  manifests_.add(fmt::format("{}/blobs/{}", KeyParts(key).repository, digest->str()),
-                 ExpectedManifest{key, std::move(body)}, now + kManifestKeptFor, now);
+  manifests_.add(fmt::format("{}/blobs/{}", KeyParts(key).repository, *digest), ExpectedManifest{key, std::move(body)},
+                 now + kManifestKeptFor, now);
   co_return digest->str() + std::string(response.headers.has("Kraken-Stale") ? kUnconfirmed : std::string_view());
 }
 

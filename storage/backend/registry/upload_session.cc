@@ -28,8 +28,7 @@ net::Task<> UploadSession::start(DigestName name) {
 }
 
 net::Task<bool> UploadSession::mount(DigestName name, std::string from) {
-  return store_or_start(
-      request(http::Method::kPost, fmt::format("mount={}&from={}", name.str(), http::query_escape(from))));
+  return store_or_start(request(http::Method::kPost, fmt::format("mount={}&from={}", name, http::query_escape(from))));
 }
 
 net::Task<bool> UploadSession::start_with(DigestName name, http::BodySource whole) {

@@ -157,7 +157,7 @@ net::Task<FileParts> hash_parts(net::FilePool& files, File file, std::uint64_t p
     parts.digests.push_back(is_one ? file.digest : part.finish());
   }
   if (whole.finish() != file.digest)
-    co_return fail(Code::kDigestMismatch, "the file does not match digest {}", file.digest.str());
+    co_return fail(Code::kDigestMismatch, "the file does not match digest {}", file.digest);
   co_return parts;
 }
 

@@ -59,12 +59,11 @@ net::Task<void> BackendCache::write_back(Digest digest, std::string place) {
     KR_CO_CHECK(co_await refresh("", digest, options_.fetch_wait));
     KR_CO_TRY(found, co_await metadata_.blobs.get(digest));
   }
-  if (!found.readable()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
+  if (!found.readable()) co_return fail(Code::kNotFound, "blob {} not found", digest);
   if (is_written()) co_return Result<>();
   // The same one first for all who ask, so that they share its transfer.
   std::vector<std::string> holders = holders_to_ask(ring_.get()->order(digest.shard_id()), *found.row, options_);
-  if (holders.empty())
-    co_return fail(Code::kUnavailable, "blob {}: all nodes that hold it are unreachable", digest.str());
+  if (holders.empty()) co_return fail(Code::kUnavailable, "blob {}: all nodes that hold it are unreachable", digest);
   Turns turns(std::move(holders), place, outsiders_);
   while (const auto label = turns.next()) {
     auto written =
@@ -79,7 +78,7 @@ net::Task<void> BackendCache::write_back(Digest digest, std::string place) {
 }
 
 net::Task<void> BackendCache::write_back_here(Digest digest, std::string place) {
-  const std::string name = fmt::format("write-back of {} to {}", digest.str(), place);
+  const std::string name = fmt::format("write-back of {} to {}", digest, place);
   Runs::Work write = [self = retain(this), digest, place](const std::shared_ptr<Run>&) {
     return self->write_back_now(digest, place);
   };
@@ -107,12 +106,12 @@ net::Task<void> BackendCache::write_back_now(Digest digest, std::string name) {
   KR_CO_TRY(const bool is_sent,
             co_await bring(*place, metadata_, {.fd = blob.fd.get(), .bytes = blob.bytes, .digest = digest}));
   if (is_sent) counters().written_back_bytes.add(static_cast<double>(blob.bytes));
-  log::info("blobs.written_back", "digest={} bytes={} backend={}", digest.str(), blob.bytes, place->name);
+  log::info("blobs.written_back", "digest={} bytes={} backend={}", digest, blob.bytes, place->name);
   co_return Result<>();
 }
 
 net::Task<void> BackendCache::refresh(std::string name, Digest digest, Duration patience) {
-  if (!options_.has_backends()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
+  if (!options_.has_backends()) co_return fail(Code::kNotFound, "blob {} not found", digest);
   const auto patience_ms = static_cast<std::uint64_t>(patience / std::chrono::milliseconds(1));
   const auto request = api::kBetweenNodes.refresh({digest, name, patience_ms});
   Turns turns = turns_of(fetchers(digest), name);
@@ -171,10 +170,7 @@ Result<> BackendCache::refresh_failed(const std::string& refresh) const {
 std::string BackendCache::refresh_name(const std::string& name, const Digest& digest) const {
   const backend::Place* const place = name.empty() ? nullptr : place_of(name);
   const bool is_shared = place != nullptr && place->is_written && !metadata_.members_only();
-  return fmt::format("fetch of {} for {}", digest.str(),
-                     is_shared      ? place->title()
-                     : name.empty() ? "the cluster"
-                                    : name);
+  return fmt::format("fetch of {} for {}", digest, is_shared ? place->title() : name.empty() ? "the cluster" : name);
 }
 
 net::Task<void> BackendCache::await_refresh(std::string name, Digest digest, Duration patience) {
@@ -223,7 +219,7 @@ net::Task<void> BackendCache::refresh_now(std::string name, Digest digest, std::
     if (!have.empty()) co_return Result<>();
   }
   KR_CO_TRY(const auto candidates, co_await locations(name, digest, found));
-  Result<> result = fail(Code::kNotFound, "blob {} not found", digest.str());
+  Result<> result = fail(Code::kNotFound, "blob {} not found", digest);
   for (const Location& from : candidates) {
     Fetch transfer{name, from, from.place->layout.blob(from.name, digest), digest, found.readable(), run};
     const auto got = co_await fetch(transfer);
@@ -260,7 +256,7 @@ net::Task<TorrentInfo> BackendCache::describe_fetch(HashRequest request) {
 
 net::Task<void> BackendCache::note_loss(const backend::Place& place, Digest digest) {
   KR_CO_TRY(const auto row, co_await metadata_.blobs.unbacked(digest, place.name));
-  log::warn("blobs.lost_by_backend", "digest={} backend={} what=\"the object is missing or corrupt\"", digest.str(),
+  log::warn("blobs.lost_by_backend", "digest={} backend={} what=\"the object is missing or corrupt\"", digest,
             place.name);
   const std::scoped_lock lock(mutex_);
   if (metadata::is_lost(row) && metadata::worth_of(row) == metadata::Worth::kRequired && losses_.size() < kLossesMax)
@@ -272,10 +268,9 @@ RaisedProblems BackendCache::find_problems() const {
   RaisedProblems found;
   const std::scoped_lock lock(mutex_);
   for (const auto& [digest, backend] : losses_)
-    found.push_back(
-        {ProblemCode::kNoCopy,
-         fmt::format("{} has lost blob {}, and no node has a copy; push its image again", backend, digest.str()),
-         ProblemSubject::part_of_node("evicted blobs")});
+    found.push_back({ProblemCode::kNoCopy,
+                     fmt::format("{} has lost blob {}, and no node has a copy; push its image again", backend, digest),
+                     ProblemSubject::part_of_node("evicted blobs")});
   return found;
 }
 

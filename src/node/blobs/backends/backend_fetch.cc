@@ -48,7 +48,7 @@ net::Task<void> BackendCache::fetch(Fetch& fetch) {
       mismatched_.add(digest.hex(), true, now + kDistrustFor, now);
       integrity_failures("backend").add();
       log::error("blobs.wrong_in_backend", "digest={} backend={} what=\"the stored object does not match its digest\"",
-                 digest.str(), place.name);
+                 digest, place.name);
     }
     if (fetch.session) (void)co_await uploads_.cancel_upload(fetch.session->id);  // it may be gone already
     co_return result;
@@ -58,15 +58,15 @@ net::Task<void> BackendCache::fetch(Fetch& fetch) {
   // A continued fetch has not seen all of this backend's object.
   const auto noted =
       fetch.is_continued && place.is_written ? Result<>() : co_await note_source(place, metadata_, digest);
-  if (!noted) log::warn("blobs.refreshed_not_noted", "digest={} error=\"{}\"", digest.str(), noted.error().detail);
-  log::info("blobs.refreshed", "digest={} bytes={} backend={}", digest.str(), bytes, place.name);
+  if (!noted) log::warn("blobs.refreshed_not_noted", "digest={} error=\"{}\"", digest, noted.error().detail);
+  log::info("blobs.refreshed", "digest={} bytes={} backend={}", digest, bytes, place.name);
   co_return Result<>();
 }
 
 net::Task<void> BackendCache::open(Fetch& fetch) {
   const backend::Place& place = *fetch.from.place;
   KR_CO_TRY(const bool is_purged, co_await is_being_purged(place, metadata_, fetch.digest));
-  if (is_purged) co_return fail(Code::kNotFound, "blob {} not found", fetch.digest.str());
+  if (is_purged) co_return fail(Code::kNotFound, "blob {} not found", fetch.digest);
   KR_CO_CHECK(co_await note_manifest(place, metadata_, fetch.from.name, fetch.digest));
   const StallWatch watch(scope(), place, fetch.run);
   // An upstream is asked in the repository's name, so there its response is the proof.
@@ -160,7 +160,7 @@ net::Task<void> BackendCache::await_other(Fetch& fetch) {
     KR_CO_CHECK(co_await other.grown.wait(seen, options_.upload_ttl));
   KR_CO_TRY(const auto found, co_await metadata_.blobs.get(fetch.digest));
   if (!found.readable() || found.row->holders.empty())
-    co_return fail(Code::kUnavailable, "a concurrent fetch of blob {} has failed", fetch.digest.str());
+    co_return fail(Code::kUnavailable, "a concurrent fetch of blob {} has failed", fetch.digest);
   if (auto repository = Repository::parse(fetch.from.name))
     KR_CO_CHECK(co_await metadata_.blobs.mount(*std::move(repository), fetch.digest));
   co_return Result<>();

@@ -13,7 +13,7 @@ namespace {
 using metadata::state::BlobUser;
 
 std::unexpected<Error> must_stay(const Digest& digest, std::string_view reason) {
-  return fail(Code::kConflict, "cannot evict blob {}: {}", digest.str(), reason);
+  return fail(Code::kConflict, "cannot evict blob {}: {}", digest, reason);
 }
 
 std::vector<BlobUser> without_recovered(std::vector<BlobUser> users) {
@@ -84,8 +84,7 @@ net::Task<void> note_source(const backend::Place& place, metadata::Client& metad
 
 net::Task<bool> bring(const backend::Place& place, metadata::Client& metadata, backend::File file) {
   KR_CO_TRY(const bool is_going, co_await is_being_purged(place, metadata, file.digest));
-  if (is_going)
-    co_return fail(Code::kPending, "blob {} is still being deleted from {}", file.digest.str(), place.title());
+  if (is_going) co_return fail(Code::kPending, "blob {} is still being deleted from {}", file.digest, place.title());
   const std::string key = place.layout.blob("", file.digest);
   const auto there = co_await place.backend->stat(key);
   if (!there && there.error().code != Code::kNotFound) co_return std::unexpected(there.error());
@@ -100,7 +99,7 @@ net::Task<bool> bring(const backend::Place& place, metadata::Client& metadata, b
 }
 
 Result<> may_leave(const Digest& digest, const metadata::BlobFound& found, const StoreId& store, Evictable what) {
-  if (!found.readable()) return fail(Code::kNotFound, "blob {} not found", digest.str());
+  if (!found.readable()) return fail(Code::kNotFound, "blob {} not found", digest);
   const metadata::BlobRow& row = *found.row;
   if (row.holder(store) == nullptr) return must_stay(digest, "this node is not a holder");
   if (row.size <= kSmallBlobBytes && !(what.small && row.is_cached())) return must_stay(digest, "it is too small");
@@ -129,7 +128,7 @@ net::Task<Left> leave_to_backend(const backend::Backends& backends, metadata::Cl
   const metadata::BlobRow& row = *found.row;
   KR_CO_TRY(const auto all, co_await metadata.blobs.get_users(digest));
   if (all.size() >= state::kBlobUsersMax) {
-    log::warn("blobs.not_evicted", "digest={} error=\"{} or more repositories use it\"", digest.str(), all.size());
+    log::warn("blobs.not_evicted", "digest={} error=\"{} or more repositories use it\"", digest, all.size());
     co_return must_stay(digest, "too many repositories use it");
   }
   const std::vector<BlobUser> users = without_recovered(all);
@@ -141,8 +140,8 @@ net::Task<Left> leave_to_backend(const backend::Backends& backends, metadata::Cl
     const auto is_served = co_await serves(*place, digest, row.size);
     if (!is_served) co_return std::unexpected(Error(is_served.error()).within(place->title()));
     if (*is_served) continue;
-    log::warn("blobs.lost_by_backend", "digest={} backend={} what=\"writing the blob to the backend again\"",
-              digest.str(), name);
+    log::warn("blobs.lost_by_backend", "digest={} backend={} what=\"writing the blob to the backend again\"", digest,
+              name);
     KR_CO_CHECK(co_await metadata.blobs.unbacked(digest, name));
     co_return Left{.bytes = 0, .lost_by = place};
   }

@@ -17,7 +17,7 @@ net::Task<std::uint64_t> BackendCache::evict(Digest digest, Evictable what) {
   KR_CO_TRY(const Left left, co_await leave_to_backend(*options_.backends, metadata_, digest, store_.id(), what));
   if (left.lost_by != nullptr) {
     if (!metadata_.pauses().outbound) scope().spawn("blobs.write_back", write_back_here(digest, left.lost_by->name));
-    co_return fail(Code::kConflict, "cannot evict blob {}: it is missing from {}", digest.str(), left.lost_by->title());
+    co_return fail(Code::kConflict, "cannot evict blob {}: it is missing from {}", digest, left.lost_by->title());
   }
   KR_CO_CHECK(co_await remove_file(digest));
   counters().evicted_bytes.add(static_cast<double>(left.bytes));

@@ -49,7 +49,7 @@ class Growing final : public content::Source {
       const bool is_checked = session_->is_as_hinted;
       if (has_ended && !is_checked)
         co_return fail(Code::kUnavailable, "the transfer of blob {} was incomplete or failed verification",
-                       session_->hints.digest->str());
+                       *session_->hints.digest);
       std::uint64_t there = session_->received.load(std::memory_order_acquire);
       if (!is_checked && (!ranges_ || there == size()))
         there = std::min(there, size() - std::min(size(), kHeldBackBytes));
@@ -86,7 +86,7 @@ class Relayed final : public content::Source {
     if (is_whole_ && bytes > 0) {
       hasher_.update({buffer.data(), bytes});
       if (bytes == rest_.length && hasher_.finish() != digest_)
-        co_return fail(Code::kUnavailable, "blob {} failed verification", digest_.str());
+        co_return fail(Code::kUnavailable, "blob {} failed verification", digest_);
     }
     co_return advance({.bytes = bytes});
   }

@@ -26,12 +26,12 @@ net::Task<bool> BackendCache::claim(Repository repository, Digest digest) {
   KR_CO_TRY(const auto own, co_await metadata_.blobs.get_in(repository, digest));
   if (own.readable()) co_return true;
   const backend::Place* const place = place_of(repository.str());
-  if (place == nullptr) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
+  if (place == nullptr) co_return fail(Code::kNotFound, "blob {} not found", digest);
   Runs::Work work = [=, this](const std::shared_ptr<Run>&) {
     return net::with_deadline(kClaimTimeout, prove_and_mount(*place, metadata_, repository, digest));
   };
-  KR_CO_CHECK(co_await runs_.join(scope(), fmt::format("claim of {}@{}", repository.str(), digest.str()),
-                                  std::move(work), 2 * kClaimTimeout));
+  KR_CO_CHECK(co_await runs_.join(scope(), fmt::format("claim of {}@{}", repository, digest), std::move(work),
+                                  2 * kClaimTimeout));
   co_return true;
 }
 
@@ -49,12 +49,12 @@ net::Task<std::uint64_t> BackendCache::stat_anywhere(Repository repository, Dige
     if (bytes) co_return bytes;
     if (bytes.error().code == Code::kCancelled) co_return std::unexpected(bytes.error());
     if (bytes.error().code != Code::kNotFound) {  // a client that pushes accepts no other error
-      Error unsure{Code::kNotFound, fmt::format("blob {} not found", digest.str())};
+      Error unsure{Code::kNotFound, fmt::format("blob {} not found", digest)};
       unsure.retry_after_s = 1;
       co_return std::unexpected(std::move(unsure));
     }
   }
-  co_return fail(Code::kNotFound, "blob {} not found", digest.str());
+  co_return fail(Code::kNotFound, "blob {} not found", digest);
 }
 
 }  // namespace kraken::blobs

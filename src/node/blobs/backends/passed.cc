@@ -39,7 +39,7 @@ class PassedBlob final : public content::Source {
     KR_CO_TRY(const std::size_t bytes, co_await read(buffer, rest_.length));
     if (hasher_ && position_ == size() && hasher_->finish() != digest_) {
       integrity_failures("backend").add();
-      co_return fail(Code::kUnavailable, "the backend's copy of blob {} does not match its digest", digest_.str());
+      co_return fail(Code::kUnavailable, "the backend's copy of blob {} does not match its digest", digest_);
     }
     counters().passed_bytes.add(static_cast<double>(bytes));
     co_return advance({.bytes = bytes});
@@ -57,8 +57,8 @@ class PassedBlob final : public content::Source {
   net::Task<std::size_t> read(std::span<char> buffer, std::uint64_t bytes_max) {
     KR_CO_TRY(const std::size_t bytes, co_await object_->read(buffer.first(std::min(buffer.size(), bytes_max))));
     if (bytes == 0)
-      co_return fail(Code::kUnavailable, "the backend's copy of blob {} ends after {} of {} bytes", digest_.str(),
-                     position_, size());
+      co_return fail(Code::kUnavailable, "the backend's copy of blob {} ends after {} of {} bytes", digest_, position_,
+                     size());
     if (hasher_) hasher_->update({buffer.data(), bytes});
     position_ += bytes;
     co_return bytes;
@@ -80,8 +80,7 @@ net::Task<content::SourcePtr> pass_through(const backend::Place& place, metadata
                                            Digest digest, content::Attempt attempt) {
   KR_CO_TRY(const Repository repository, Repository::parse(name));
   KR_CO_TRY(const std::uint64_t size, co_await prove(place, metadata, repository, digest));
-  if (size == 0)
-    co_return fail(Code::kUnsupported, "{} does not tell the size of blob {}", place.title(), digest.str());
+  if (size == 0) co_return fail(Code::kUnsupported, "{} does not tell the size of blob {}", place.title(), digest);
   KR_CO_TRY(const http::Range range, content::range_within(size, attempt.offset, attempt.length));
   std::string key = place.layout.blob(name, digest);
   co_return std::make_unique<PassedBlob>(*place.backend, std::move(name), std::move(key), digest, size, range);

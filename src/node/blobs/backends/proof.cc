@@ -56,7 +56,7 @@ net::Task<bool> may_lack_links(const backend::Place& place, Repository repositor
 
 net::Task<std::uint64_t> prove(const backend::Place& place, metadata::Client& metadata, Repository repository,
                                Digest digest) {
-  const auto none = fail(Code::kNotFound, "blob {} not found", digest.str());
+  const auto none = fail(Code::kNotFound, "blob {} not found", digest);
   KR_CO_CHECK(co_await note_manifest(place, metadata, repository.str(), digest));
   auto object = co_await place.backend->stat(place.layout.blob(repository.str(), digest));
   if (!object && object.error().code == Code::kNotFound && !place.layout.lists_repositories())

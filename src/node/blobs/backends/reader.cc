@@ -48,7 +48,7 @@ net::Task<std::uint64_t> Reader::renew(Checked blob) {
   KR_CO_TRY(const auto row,
             co_await (in ? metadata_.blobs.touch_in(*in, blob.digest) : metadata_.blobs.touch(blob.digest)));
   if (metadata::is_lost(row))
-    co_return fail(Code::kNotFound, "blob {}: all replicas are lost; push it again", blob.digest.str());
+    co_return fail(Code::kNotFound, "blob {}: all replicas are lost; push it again", blob.digest);
   co_return row.size;
 }
 

@@ -59,7 +59,7 @@ net::Task<std::optional<metadata::BlobRow>> Describer::record(std::string name, 
   std::optional<Repository> in;
   if (metadata_.members_only() && !name.empty()) {
     auto repository = Repository::parse(name);
-    if (!repository) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
+    if (!repository) co_return fail(Code::kNotFound, "blob {} not found", digest);
     in = *std::move(repository);
   }
   constexpr auto kLocal = metadata::Read::kLocal;
@@ -84,7 +84,7 @@ net::Task<TorrentInfo> Describer::cached(Digest digest) {
 net::Task<TorrentInfo> Describer::describe(std::string name, Digest digest, HashQuery query) {
   KR_CO_TRY(const auto row, co_await record(name, digest, query.waits));
   if (query.waits && row && has_no_replica(*row) && row->backends.empty())
-    co_return fail(Code::kNotFound, "no node or backend has blob {}", digest.str());
+    co_return fail(Code::kNotFound, "no node or backend has blob {}", digest);
   const bool is_held = row && !is_evicted(*row);
   if (is_held) {
     KR_CO_TRY(const TorrentInfo info, co_await cached(digest));
@@ -172,7 +172,7 @@ net::Task<TorrentInfo> Describer::find_source(Search& search) {
   const Digest digest = search.request.digest;
   KR_CO_TRY(const auto row, co_await record(search.request.name, digest, false));
   const bool is_held = row && !is_evicted(*row);
-  Result<TorrentInfo> info = fail(Code::kNotFound, "blob {} not found", digest.str());
+  Result<TorrentInfo> info = fail(Code::kNotFound, "blob {} not found", digest);
   if (is_held) info = co_await ask_holders(search, *row);
   if (knows_blob(info)) co_return info;
   const bool is_backed = search.request.name.empty() || cache_.place_of(search.request.name) != nullptr;
@@ -184,7 +184,7 @@ net::Task<TorrentInfo> Describer::find_source(Search& search) {
   info = co_await ask_all(search, Of::kPush, ring_.get()->order(digest.shard_id()));
   if (knows_blob(info) || row || info.error().code == Code::kCancelled) co_return info;
   KR_CO_TRY(const auto pushed, co_await record(search.request.name, digest, false));
-  if (pushed) co_return fail(Code::kConflict, "blob {} has just been stored", digest.str());
+  if (pushed) co_return fail(Code::kConflict, "blob {} has just been stored", digest);
   co_return info;
 }
 
@@ -201,7 +201,7 @@ net::Task<TorrentInfo> Describer::ask_holders(Search& search, const metadata::Bl
     search.source = label;
     co_return info;
   }
-  co_return fail(Code::kUnavailable, "no holder of blob {} responds", search.request.digest.str());
+  co_return fail(Code::kUnavailable, "no holder of blob {} responds", search.request.digest);
 }
 
 net::Task<TorrentInfo> Describer::ask_fetchers(Search& search) {
@@ -239,7 +239,7 @@ net::Task<TorrentInfo> Describer::ask_all(Search& search, Of of, std::vector<std
         return !one && (one.error().code == Code::kDeadlineExceeded || one.error().code == Code::kUnavailable);
       });
   const auto found = std::ranges::find_if(responses, knows_blob);
-  if (found == responses.end()) co_return fail(Code::kNotFound, "blob {} not found", search.request.digest.str());
+  if (found == responses.end()) co_return fail(Code::kNotFound, "blob {} not found", search.request.digest);
   search.source = labels[static_cast<std::size_t>(found - responses.begin())];
   co_return std::move(*found);
 }

@@ -54,7 +54,7 @@ net::Task<void> PieceHashes::rehash(const MetaInfo& metainfo, HashFeed& feed) {
     return end < metainfo.length ? publish_until(feed, layout, log, metainfo.piece_at(end)) : Result<>();
   };
   while (hasher.bytes() < metainfo.length) KR_CO_CHECK(co_await ingest_pool_.run(step));
-  if (hasher.finish() != digest) co_return fail(Code::kCorrupt, "blob {} does not match its digest", digest.str());
+  if (hasher.finish() != digest) co_return fail(Code::kCorrupt, "blob {} does not match its digest", digest);
   KR_CO_CHECK(co_await file_pool_.run([&]() -> Result<> {
     KR_TRY(const auto hashes, log.hashes(metainfo, 0, metainfo.piece_count()));
     metainfo_cache_.put(metainfo, hashes);

@@ -30,7 +30,7 @@ net::Task<void> SwarmCopies::copy_here(std::string name, Digest digest, std::str
                    "the copy is in progress");
   KR_CO_CHECK(copy->result);
   if (copy->is_claimed.exchange(true))
-    co_return fail(Code::kConflict, "another fetch has taken the copy of {}", digest.str());
+    co_return fail(Code::kConflict, "another fetch has taken the copy of {}", digest);
   replicas_.stage(std::move(transfer), copy->session->upload);
   co_return co_await uploads_.cancel_upload(copy->session->id);
 }

@@ -19,7 +19,7 @@ constexpr Duration kReleasePatience = std::chrono::seconds(3);
 
 net::Task<void> Collector::remove(Digest digest) {
   KR_CO_TRY(const auto found, co_await metadata_.blobs.get(digest));
-  if (!found.readable()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
+  if (!found.readable()) co_return fail(Code::kNotFound, "blob {} not found", digest);
   KR_CO_CHECK(co_await metadata_.blobs.remove(digest));
   std::map<std::string, std::vector<Digest>> by_label{{options_.self, {digest}}};
   for (const metadata::Holder& holder : found.row->holders) by_label[holder.label] = {digest};
@@ -41,7 +41,7 @@ net::Task<std::vector<metadata::Holder>> Collector::collect_record(metadata::sta
   }
   counters().collected.add();
   counters().collected_bytes.add(static_cast<double>(found.row->size));
-  log::info("blobs.collected", "digest={} bytes={}", digest.str(), found.row->size);
+  log::info("blobs.collected", "digest={} bytes={}", digest, found.row->size);
   co_return std::move(found.row->holders);
 }
 
@@ -101,7 +101,7 @@ net::Task<void> Collector::release_here(std::vector<Digest> digests) {
     for (const Digest& digest : orphans) {
       const auto removed = store_.remove_orphan(digest);
       if (!removed && removed.error().code != Code::kNotFound)
-        log::warn("blobs.release_failed", "digest={} error={}", digest.str(), removed.error().to_string());
+        log::warn("blobs.release_failed", "digest={} error={}", digest, removed.error().to_string());
     }
     guards->clear();
     return {};

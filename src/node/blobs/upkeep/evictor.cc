@@ -130,7 +130,7 @@ net::Task<std::uint64_t> Evictor::evict(blob::Cached blob, Evictable what) {
   const Error& error = evicted.error();
   if (error.code == Code::kOutcomeUnknown) strays_.add(blob.digest);
   if (error.code != Code::kConflict && error.code != Code::kNotFound) {
-    log::info("blobs.not_evicted", "digest={} error=\"{}\"", blob.digest.str(), error.detail);
+    log::info("blobs.not_evicted", "digest={} error=\"{}\"", blob.digest, error.detail);
     // Upstream blobs need no backend's response, so they go in the meantime.
     if (blob.is_durable && error.retryable() && error.refused != Refused::kObject) ledger_.keep_durable();
     // It counts as read, so that the next survey does not put it in front of the others again.

@@ -194,7 +194,7 @@ net::Task<HashScrubber::Finding> HashScrubber::hash(Digest digest, bool replaces
   if (replaced) co_return Finding::kReplaced;
   if (replaced.error().code == Code::kCancelled) co_return std::unexpected(replaced.error());
   // From here on it is a missing file, which copy tasks and the Scrubber retry.
-  log::warn("blobs.scrub_not_replaced", "digest={} error=\"{}\"", digest.str(), replaced.error().detail);
+  log::warn("blobs.scrub_not_replaced", "digest={} error=\"{}\"", digest, replaced.error().detail);
   co_return Finding::kCorrupt;
 }
 

@@ -49,7 +49,7 @@ net::Task<void> Placement::ensure_local(Digest digest) {
   const MonotonicTime until = system_clock().monotonic() + options_.fetch_wait / 2;
   while (copies_.has(digest)) {
     if (system_clock().monotonic() > until)
-      co_return fail(Code::kPending, "blob {} is being copied from its swarm", digest.str());
+      co_return fail(Code::kPending, "blob {} is being copied from its swarm", digest);
     KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(100)));
   }
   co_return co_await replicas_.ensure_local(digest);

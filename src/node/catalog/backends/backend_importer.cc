@@ -149,7 +149,7 @@ net::Task<Digest> BackendImporter::look_up(const backend::Place& place, Qualifie
   }
   if (!ended && ended.error().code != Code::kPending) co_return std::unexpected(ended.error());
   const auto last = lookups_.find(key, system_clock().wall());
-  if (!ended || !last) co_return fail(Code::kDeadlineExceeded, "the lookup of {} timed out", name.str());
+  if (!ended || !last) co_return fail(Code::kDeadlineExceeded, "the lookup of {} timed out", name);
   co_return last->digest;
 }
 
@@ -178,7 +178,7 @@ net::Task<std::optional<Digest>> BackendImporter::resolve(const backend::Place& 
   } else {
     if (!current) current = (co_await metadata_.tags.get_elsewhere(name.repository, name.tag)).value_or(std::nullopt);
     if (!current) co_return as_outage(Error(answer.error()).within(place.title()));
-    log::warn("blobs.tag_of_silent_backend", "tag={} error=\"{}\"", name.str(), answer.error().detail);
+    log::warn("blobs.tag_of_silent_backend", "tag={} error=\"{}\"", name, answer.error().detail);
   }
   resolved_.add(name.str(), current, now + (answer ? kFoundTtl : kMissingTtl), now);
   co_return current;
@@ -191,10 +191,10 @@ bool BackendImporter::is_mirrored(const QualifiedTag& name) const {
 
 net::Task<Digest> BackendImporter::upstream_tag(QualifiedTag name) {
   const backend::Place* const place = backends_.for_tag(name.repository, name.tag);
-  if (place == nullptr || place->is_written) co_return fail(Code::kNotFound, "{} has no upstream", name.str());
+  if (place == nullptr || place->is_written) co_return fail(Code::kNotFound, "{} has no upstream", name);
   const auto answer = co_await ask_upstream(*place, name, TagFound());
   if (!answer) co_return as_outage(answer.error().within(place->title()));
-  if (!answer->is_current) co_return fail(Code::kUnavailable, "{} has not confirmed {}", place->title(), name.str());
+  if (!answer->is_current) co_return fail(Code::kUnavailable, "{} has not confirmed {}", place->title(), name);
   co_return answer->digest;
 }
 
@@ -206,7 +206,7 @@ net::Task<TagFound> BackendImporter::follow_upstream(const backend::Place& place
   if (!answer && answer.error().code == Code::kCancelled) co_return std::unexpected(answer.error());
   const bool is_hub = place.backend->hub() != nullptr;
   if (!answer && is_hub && backends_.hub_catalog().is_importing(name))
-    co_return fail(Code::kUnavailable, "the current revision of {} is being imported", name.str());
+    co_return fail(Code::kUnavailable, "the current revision of {} is being imported", name);
   const Result<Digest> digest =
       answer ? Result<Digest>(answer->digest) : Result<Digest>(std::unexpected(answer.error()));
   KR_CO_TRY(TagFound found, co_await take_answer(place, name, std::move(known), digest, intent));
@@ -288,7 +288,7 @@ net::Task<TagFound> BackendImporter::take_answer(const backend::Place& place, Qu
   if (!known.row) co_return as_outage(answer.error().within(place.title()));
   if (const WallTime now = system_clock().wall(); !warned_.find(name.str(), now)) {
     warned_.add(name.str(), true, now + kMissingTtl, now);
-    log::warn("blobs.tag_of_silent_backend", "tag={} error=\"{}\"", name.str(), answer.error().detail);
+    log::warn("blobs.tag_of_silent_backend", "tag={} error=\"{}\"", name, answer.error().detail);
   }
   known.is_unconfirmed = true;
   co_return known;
@@ -345,7 +345,7 @@ net::Task<> BackendImporter::await_commit(QualifiedTag name, TagFound known, std
   Work work = [this, name, digest, expect = still(known)] { return commit_tag(name, digest, expect); };
   const auto committed = co_await share(key, std::move(work), patience, kImportTimeout);
   if (!committed && committed.error().code != Code::kPending)
-    log::info("blobs.tag_not_noted", "tag={} error=\"{}\"", name.str(), committed.error().detail);
+    log::info("blobs.tag_not_noted", "tag={} error=\"{}\"", name, committed.error().detail);
   co_return committed;
 }
 
@@ -359,7 +359,7 @@ net::Task<> BackendImporter::commit_tag(QualifiedTag name, std::optional<Digest>
     co_return Result<>();
   }
   KR_CO_TRY(const auto found, co_await find_manifest(catalog_, repository, *digest, Intent::kChange, true));
-  if (!found.row && !found.tombstone) co_return fail(Code::kNotFound, "{} is not a readable manifest", digest->str());
+  if (!found.row && !found.tombstone) co_return fail(Code::kNotFound, "{} is not a readable manifest", *digest);
   if (!found.row) co_return Result<>();
   KR_CO_TRY(const auto sha512, co_await import_sha512(repository, *digest));
   const state::Retag command{.repository = repository,
@@ -373,13 +373,13 @@ net::Task<> BackendImporter::commit_tag(QualifiedTag name, std::optional<Digest>
                              .change = metadata_.tag_change(TagAction::kImport)};
   KR_CO_TRY(const auto outcome, co_await metadata_.propose(command));
   if (outcome.refusal == state::Refusal::kNoManifest)
-    co_return fail(Code::kUnavailable, "{} expired while {} was imported", digest->str(), name.str());
+    co_return fail(Code::kUnavailable, "{} expired while {} was imported", *digest, name);
   co_return Result<>();
 }
 
 net::Task<> BackendImporter::check_manifest(const backend::Place& place, Repository repository, Digest digest,
                                             bool is_listed) {
-  const auto none = fail(Code::kNotFound, "{} has no manifest {}", repository.str(), digest.str());
+  const auto none = fail(Code::kNotFound, "{} has no manifest {}", repository, digest);
   if (place.is_written) {
     KR_CO_TRY(const bool is_linked, co_await place.has(place.layout.manifest_link(repository, digest)));
     if (is_linked) co_return Result<>();
@@ -420,7 +420,7 @@ net::Task<std::string> BackendImporter::read_manifest(Repository repository, Dig
     // During an outage, the nodes may still have what a known tag points to.
     if (!checked && (!is_listed || checked.error().code == Code::kNotFound)) co_return std::unexpected(checked.error());
   } else if (!is_listed) {
-    co_return fail(Code::kNotFound, "{} has no manifest {}", repository.str(), digest.str());
+    co_return fail(Code::kNotFound, "{} has no manifest {}", repository, digest);
   }
   co_return co_await catalog_.read_body(std::move(repository), digest);
 }
@@ -435,7 +435,7 @@ net::Task<ManifestRow> BackendImporter::manifest(Repository repository, Digest d
     const Result<> legible = body ? check_manifest_is_legible(*body) : std::unexpected(body.error());
     if (!legible) co_return as_outage(Error(legible.error()).within("the upstream's manifest " + digest.str()));
   }
-  if (!parsed) co_return fail(Code::kNotFound, "{} is not a manifest", digest.str());
+  if (!parsed) co_return fail(Code::kNotFound, "{} is not a manifest", digest);
   KR_CO_TRY(const auto unresolved, co_await translate(catalog_, repository, parsed->references));
 
   auto push = push_of(repository, digest, body->size(), *std::move(parsed));
@@ -487,7 +487,7 @@ net::Task<Digest> BackendImporter::alias(DigestName name) {
     KR_CO_CHECK(co_await metadata::put_alias(metadata_, name, *content));
     co_return content;
   }
-  co_return fail(Code::kNotFound, "no content has the digest {}", name.str());
+  co_return fail(Code::kNotFound, "no content has the digest {}", name);
 }
 
 net::Task<> BackendImporter::scan(const backend::Place& place, std::string prefix, Visitor visit) {

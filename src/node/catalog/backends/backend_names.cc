@@ -234,7 +234,7 @@ net::Task<registry::Page> BackendNames::with_tags(registry::Page own, Repository
   auto names = co_await net::with_deadline(kListMax, visible_tags(*place, repository, after, count));
   if (!names && names.error().code == Code::kCancelled) co_return std::unexpected(names.error());
   if (!names) {
-    log::info("blobs.backend_not_listed", "repository={} error=\"{}\"", repository.str(), names.error().detail);
+    log::info("blobs.backend_not_listed", "repository={} error=\"{}\"", repository, names.error().detail);
     if (names.error().code != Code::kNotFound) own.stale = content::Staleness::of_backend({});
     co_return own;
   }
@@ -267,13 +267,13 @@ net::Task<std::string> BackendNames::arrive(Repository repository, std::vector<T
     for (const auto& [unusable, reason] : backends_.setup_failures())
       if (unusable == place || unusable == backends_.for_blobs(repository.str()))
         co_return fail(Code::kUnavailable, "{} is stored in the cluster, but {} cannot be used; see `kraken status`",
-                       tag.str(), unusable->title());
+                       tag, unusable->title());
     for (;;) {
       const auto there = co_await place->tag(repository, tag);
       if (there && *there == digest) break;
       if (!there && there.error().code == Code::kCancelled) co_return std::unexpected(there.error());
       if (system_clock().monotonic() >= until)
-        co_return fmt::format("{} is stored in the cluster but not yet written to {}", tag.str(), place->title());
+        co_return fmt::format("{} is stored in the cluster but not yet written to {}", tag, place->title());
       KR_CO_CHECK(co_await net::sleep_for(kArrivePause));
     }
   }

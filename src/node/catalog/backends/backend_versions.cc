@@ -57,7 +57,7 @@ net::Task<> BackendVersions::write(Repository repository, TagName tag, Digest ma
   if (!version) co_return Result<>();
   co_return co_await place->backend->put(
       place->layout.version(repository, tag, manifest),
-      fmt::format("{} {} {}", version->number, version->is_delete ? "deleted" : "set", version->digest.str()));
+      fmt::format("{} {} {}", version->number, version->is_delete ? "deleted" : "set", version->digest));
 }
 
 net::Task<> BackendVersions::import_history(QualifiedTag name) const {

@@ -145,7 +145,7 @@ net::Task<Digest> Builder::commit(Job& job, artifact::Packed packed) {
                                    .provenance = *push.provenance,
                                    .change = metadata_.tag_change(TagAction::kImport)};
   KR_CO_CHECK(co_await metadata_.propose(tag));
-  log::info("hub.imported", "repository={} commit={} manifest={}", job.repository.str(), job.tag.str(), digest.str());
+  log::info("hub.imported", "repository={} commit={} manifest={}", job.repository, job.tag, digest);
   co_return digest;
 }
 

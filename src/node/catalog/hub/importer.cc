@@ -35,11 +35,11 @@ net::Task<Digest> Importer::resolve(backend::HubClient& hub, QualifiedTag name) 
     if (known) co_return *known;
     if (is_file) co_return co_await import_commit(hub, name, {});
   }
-  if (is_file) co_return fail(Code::kNotFound, "{} is not the name of a revision", name.tag.str());
+  if (is_file) co_return fail(Code::kNotFound, "{} is not the name of a revision", name.tag);
   KR_CO_TRY(const auto revision, co_await find_revision(hub, {name.repository, part.revision}));
   if (!revision.is_confirmed && !names_commit(name.tag)) {
     KR_CO_TRY(const auto cached, co_await deps_.metadata.tags.get(name.repository, name.tag));
-    if (cached.row) co_return fail(Code::kUnavailable, "the hub has not confirmed {}", name.str());
+    if (cached.row) co_return fail(Code::kUnavailable, "the hub has not confirmed {}", name);
   }
   KR_CO_TRY(const TagName commit, tag_of_part({tag_of(revision.commit).value(), part.name}));
   KR_CO_TRY(const auto stored, co_await imported({name.repository, commit}));
@@ -65,7 +65,7 @@ net::Task<backend::HubRevision> Importer::find_revision(backend::HubClient& hub,
   }
   if (!revision) {
     remember(at_hub_, name.repository.str(), true, 1min);
-    co_return fail(Code::kNotFound, "{} has no revision {}", id, name.tag.str());
+    co_return fail(Code::kNotFound, "{} has no revision {}", id, name.tag);
   }
   if (!is_commit(revision->commit) || !is_id(revision->id) || (is_commit(wanted) && wanted != revision->commit))
     co_return fail(Code::kProtocol, "the hub returned an invalid description of {}", id);
@@ -92,7 +92,7 @@ net::Task<artifact::Files> Importer::select_files(backend::HubClient& hub, Quali
   }
   KR_CO_TRY(const auto listing, co_await listing_of(hub, {commit.repository, part.revision}));
   auto files = files_of_part(*listing, part.name);
-  if (files.empty()) co_return fail(Code::kNotFound, "tag {} not found", commit.str());
+  if (files.empty()) co_return fail(Code::kNotFound, "tag {} not found", commit);
   co_return artifact::Files{std::move(files), listing->revision, listing->hub_id, part.name};
 }
 
@@ -134,7 +134,7 @@ net::Task<Digest> Importer::import_commit(backend::HubClient& hub, QualifiedTag 
   const auto work = [=, this, &hub](const auto&) { return build(hub, commit, revision); };
   KR_CO_CHECK(co_await runs_.join(scope_, "build of " + commit.str(), work, kImportTimeout));
   co_return built_.find(commit.str(), system_clock().wall())
-      .value_or(fail(Code::kUnavailable, "the import of {} has to be repeated", commit.str()));
+      .value_or(fail(Code::kUnavailable, "the import of {} has to be repeated", commit));
 }
 
 net::Task<ImportState> Importer::poll_node(std::string label, QualifiedTag name, std::string spelling) {

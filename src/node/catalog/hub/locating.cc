@@ -24,7 +24,7 @@ net::Task<std::vector<Digest>> Importer::candidates(Repository repository, Diges
 
 net::Task<Importer::Location> Importer::locate(backend::HubClient& hub, Repository repository, Digest digest) {
   KR_CO_TRY(const auto manifests, co_await candidates(repository, digest));
-  Error last{Code::kNotFound, fmt::format("no revision of {} has blob {}", repository.str(), digest.str())};
+  Error last{Code::kNotFound, fmt::format("no revision of {} has blob {}", repository, digest)};
   bool has_tried_main = false;
   for (const Digest& manifest : manifests) {
     const auto content = co_await files_of(repository, manifest);
@@ -63,7 +63,7 @@ net::Task<Importer::Location> Importer::locate_in_main(backend::HubClient& hub, 
   }
   const auto file = std::ranges::find(main->files, digest, &artifact::File::digest);
   if (file == main->files.end() || removed_.find(main->revision + id, system_clock().wall()))
-    co_return fail(Code::kNotFound, "the hub has removed blob {} from {}", digest.str(), id);
+    co_return fail(Code::kNotFound, "the hub has removed blob {} from {}", digest, id);
   co_return Location{{id, main->revision}, {file->path, file->bytes}};
 }
 

@@ -65,7 +65,7 @@ net::Task<std::optional<std::string>> Importer::find_stored(ImportRequest reques
   if (const auto group = (co_await find_group(request.name)).value_or(std::nullopt)) co_return group->str();
   if (exact.row) co_return tag.str();
   if (!is_commit(tag.str())) co_return std::nullopt;
-  const metadata::state::SeekManifest query{{repository, Digest::from_hex(fmt::format("{:0<64}", tag.str())).value()}};
+  const metadata::state::SeekManifest query{{repository, Digest::from_hex(fmt::format("{:0<64}", tag)).value()}};
   KR_CO_TRY(const auto next,
             co_await ask(deps_.metadata, deps_.metadata.shards().of(repository), query, metadata::Read::kLinearizable));
   for (const auto& found : next.manifests)
@@ -128,18 +128,18 @@ net::Task<> Importer::import_tag(QualifiedTag name) {
   if (is_upstream) {
     const auto digest = co_await place->tag(name.repository, name.tag);
     if (!digest && digest.error().code != Code::kNotFound)
-      log::warn("hub.import_failed", "tag={} error=\"{}\"", name.str(), digest.error().detail);
+      log::warn("hub.import_failed", "tag={} error=\"{}\"", name, digest.error().detail);
     KR_CO_CHECK(digest);
   }
   KR_CO_TRY(const auto found,
             co_await catalog::find_tag(deps_.catalog, name.repository, name.tag, catalog::Intent::kChange));
-  if (!found.row) co_return fail(Code::kNotFound, "tag {} not found", name.str());
+  if (!found.row) co_return fail(Code::kNotFound, "tag {} not found", name);
   co_return Result<>();
 }
 
 net::Task<std::string> Importer::hub_description(QualifiedTag name) {
   backend::HubClient* const hub = hub_for(name);
-  if (hub == nullptr) co_return fail(Code::kNotFound, "{} is not from a hub", name.str());
+  if (hub == nullptr) co_return fail(Code::kNotFound, "{} is not from a hub", name);
   KR_CO_TRY(const std::string id, co_await spelled_id(*hub, name.repository));
   const std::string& tag = name.tag.str();
   auto read = net::with_deadline(
@@ -154,7 +154,7 @@ net::Task<Excerpt> Importer::excerpt(content::Permit permit, Digest digest, http
   KR_CO_TRY(const Repository repository, permit.repository());
   const auto* const place = deps_.backends == nullptr ? nullptr : deps_.backends->for_blobs(repository.str());
   if (place == nullptr || place->backend->hub() == nullptr) co_return std::unexpected(stored.error());
-  const std::string key = fmt::format("{}/blobs/{}", repository.str(), digest.str());
+  const std::string key = fmt::format("{}/blobs/{}", repository, digest);
   const Digest request = Digest::of(fmt::format("{} {} {}", key, range.offset, range.length));
   KR_CO_TRY(std::string bytes, co_await excerpts_.get(request.hex(), read_range(*place->backend, key, range)));
   co_return Excerpt{std::move(bytes), false};

@@ -26,7 +26,7 @@ struct Wanted {
 
   /// One message for all cases, which must not reveal whether another repository has the digest.
   std::unexpected<Error> not_found(bool is_mirror) const {
-    return fail(Code::kNotFound, "{} has no manifest {} in this cluster{}", repository.str(), text,
+    return fail(Code::kNotFound, "{} has no manifest {} in this cluster{}", repository, text,
                 is_mirror ? "; if its upstream has one, the first pull caches it" : "");
   }
 };
@@ -68,7 +68,7 @@ net::Task<std::string> read_stored(ImageSources sources, content::Permit permit,
                                    std::uint64_t bytes_max) {
   const auto blob = co_await sources.catalog->metadata().blobs.get(digest);
   if (blob && blob->row && blob->row->holders.empty())
-    co_return fail(Code::kNotFound, "{} was evicted; the next pull caches it again", digest.str());
+    co_return fail(Code::kNotFound, "{} was evicted; the next pull caches it again", digest);
   const content::ReadOptions options{.from = content::ReadOptions::From::kStored};
   KR_CO_TRY(const content::SourcePtr source, co_await sources.store->open(std::move(permit), digest, options));
   co_return co_await content::read_all(*source, bytes_max);

@@ -18,7 +18,7 @@ class StreamLimit {
     const std::scoped_lock lock(mutex_);
     std::erase_if(streams_, [](const auto& entry) { return entry.second.use_count() == 1; });
     const auto& token = streams_.try_emplace(digest, std::make_shared<const char>()).first->second;
-    if (token.use_count() > kStreamsMax) return fail(Code::kPending, "{} is still arriving", digest.str());
+    if (token.use_count() > kStreamsMax) return fail(Code::kPending, "{} is still arriving", digest);
     return token;
   }
 

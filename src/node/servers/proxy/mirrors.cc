@@ -37,7 +37,7 @@ net::Task<http::Refusal> refuse_upstream_name(const backend::Backends* backends,
     co_return fail(Code::kDenied,
                    "{} stands for a repository of an upstream, so only the cluster's administrator can load an image "
                    "there; otherwise push it under another name",
-                   repository.str());
+                   repository);
   operation.is_load = true;
   co_return std::nullopt;
 }

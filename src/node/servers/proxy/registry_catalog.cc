@@ -52,8 +52,8 @@ net::Task<registry::Page> RegistryCatalog::list(Repository repository, std::stri
   if (!found.is_repository_known && found.names.empty()) {
     if (found.stale && !found.stale->age)
       co_return fail(Code::kUnavailable, "the cluster has no repository {}, and its backend could not be listed",
-                     repository.str());
-    co_return fail(Code::kNotFound, "repository {} not found", repository.str());
+                     repository);
+    co_return fail(Code::kNotFound, "repository {} not found", repository);
   }
   if (count == 0) found.names.clear();
   co_return registry::Page{std::move(found.names), found.more && count > 0, found.stale};

@@ -80,10 +80,10 @@ net::Task<> mark_if_blocked(Catalog& catalog, Repository repository, api::Tag& t
 }
 
 net::Task<> respond_with_conflict(http::Exchange& exchange, const std::optional<registry::TagValue>& row) {
-  return exchange.reply(412, {{"Content-Type", "text/plain; charset=utf-8"}},
-                        row ? fmt::format("the tag has changed: it is at revision {} and points to {}\n", row->revision,
-                                          row->digest.str())
-                            : "the tag has changed: it does not exist\n");
+  return exchange.reply(
+      412, {{"Content-Type", "text/plain; charset=utf-8"}},
+      row ? fmt::format("the tag has changed: it is at revision {} and points to {}\n", row->revision, row->digest)
+          : "the tag has changed: it does not exist\n");
 }
 
 net::Task<api::RepositoryList> list_repositories(StoredNames stored_names, Catalog& catalog,
@@ -128,7 +128,7 @@ net::Task<api::TagList> list_newest_tags(Catalog& catalog, Repository repository
   std::uint64_t total = 0;
   for (std::string after;;) {
     KR_CO_TRY(const auto page, co_await catalog.stored_tags(repository, after, kPageMax));
-    if (!page.repository_known) co_return fail(Code::kNotFound, "repository {} not found", repository.str());
+    if (!page.repository_known) co_return fail(Code::kNotFound, "repository {} not found", repository);
     total += page.tags.size();
     if (total > kScansMax * kPageMax)
       co_return fail(Code::kTooLarge, "cannot sort more than {} tags by time; sort by name", kScansMax * kPageMax);
@@ -197,7 +197,7 @@ net::Task<api::TagList> find_tags(Catalog& catalog, Repository repository, Searc
   for (int scans = 0; more && found.size() < search.limit && scans < kScansMax; ++scans) {
     KR_CO_TRY(const auto page,
               co_await catalog.stored_tags(repository, search.after, search.q.empty() ? limit : kPageMax));
-    if (!page.repository_known) co_return fail(Code::kNotFound, "repository {} not found", repository.str());
+    if (!page.repository_known) co_return fail(Code::kNotFound, "repository {} not found", repository);
     more = page.more;
     for (const auto& [tag, row] : page.tags) {
       if (found.size() == search.limit) {
@@ -224,7 +224,7 @@ net::Task<api::TagList> list_tags(Catalog& catalog, Search search) {
 
 net::Task<metadata::TagRow> existing_tag(Catalog& catalog, QualifiedTag name) {
   KR_CO_TRY(auto found, co_await catalog::find_tag(catalog, name.repository, name.tag, Intent::kChange));
-  if (!found.row) co_return fail(Code::kNotFound, "tag {} not found", name.str());
+  if (!found.row) co_return fail(Code::kNotFound, "tag {} not found", name);
   co_return *std::move(found.row);
 }
 
@@ -232,7 +232,7 @@ net::Task<api::Tag> get_tag(Catalog& catalog, Change request) {
   KR_CO_TRY(const auto name, QualifiedTag::parse(request.tag));
   if (catalog.has_upstream(name.repository)) {
     KR_CO_TRY(const auto pulled, co_await catalog::find_tag(catalog, name.repository, name.tag));
-    if (!pulled.row) co_return fail(Code::kNotFound, "tag {} not found", name.str());
+    if (!pulled.row) co_return fail(Code::kNotFound, "tag {} not found", name);
   }
   KR_CO_TRY(const auto row, co_await existing_tag(catalog, name));
   api::Tag tag = tag_of(name.tag, row, name.repository.str());
@@ -279,7 +279,7 @@ net::Task<Digest> resolve(Catalog& catalog, Repository repository, std::string r
   KR_CO_TRY(const auto name, DigestName::parse(reference));
   KR_CO_TRY(const Digest digest, co_await catalog::find_content(catalog, name));
   KR_CO_TRY(const auto found, co_await catalog::find_manifest(catalog, repository, digest, Intent::kChange));
-  if (!found.row) co_return fail(Code::kNotFound, "{} has no manifest {}", repository.str(), reference);
+  if (!found.row) co_return fail(Code::kNotFound, "{} has no manifest {}", repository, reference);
   co_return digest;
 }
 

@@ -87,7 +87,7 @@ net::Task<BlobExplanation> explain(const CollectionDeps& deps, api::ByDigest req
   KR_CO_TRY(DigestName name, DigestName::parse(request.digest));
   KR_CO_TRY(const Digest digest, co_await metadata::content_of(*deps.metadata, std::move(name)));
   KR_CO_TRY(const auto needs, co_await deps.metadata->blobs.get_needs(digest));
-  if (!needs.row) co_return fail(Code::kNotFound, "blob {} not found\n", digest.str());
+  if (!needs.row) co_return fail(Code::kNotFound, "blob {} not found\n", digest);
   BlobExplanation out{digest.str(), std::string(metadata::state::name(needs.row->state)), needs.row->size};
   for (const auto& holder : needs.row->holders) out.holders.push_back(holder.label);
   for (const std::string& backend : needs.row->backends)
@@ -136,7 +136,7 @@ net::Task<void> collect_one(CollectionDeps deps, std::optional<Duration> grace, 
 net::Task<void> run_page(CollectionDeps deps, jobs::Run& run, std::vector<upkeep::DueGarbage> due) {
   if (!run.record.dry_run) {
     KR_CO_TRY(due, co_await upkeep::collect_now(*deps.metadata, std::bind_front(collect_one, deps, std::nullopt),
-                                               std::move(due)));
+                                                std::move(due)));
   }
   co_return co_await report_page(run, std::move(due));
 }
@@ -184,7 +184,7 @@ net::Task<void> free_space(CollectionDeps deps, RepositoryPattern pattern, bool 
   KR_CO_CHECK(co_await release_blobs(client, pattern, std::move(untagged), run));
   co_return co_await run.each_shard(client.shards(), [&](jobs::Run&, ShardId shard) {
     return upkeep::free_now(client, shard, pattern, std::bind_front(collect_one, deps, Duration()),
-                           std::bind_front(report_page, std::ref(run)));
+                            std::bind_front(report_page, std::ref(run)));
   });
 }
 
