@@ -38,7 +38,7 @@ Binding permissions_binding(std::vector<std::string>& permissions) {
 
 bool has_pattern_admin(const std::vector<AccessRule>& rules) {
   return std::ranges::any_of(rules, [](const AccessRule& rule) {
-    return std::ranges::count(rule.may, "admin") > 0 && std::ranges::count(rule.repositories, "**") == 0;
+    return std::ranges::contains(rule.may, "admin") && !std::ranges::contains(rule.repositories, "**");
   });
 }
 

@@ -26,7 +26,7 @@ Result<> check_in_range(Kind kind, Range range, std::uint64_t value) {
 }
 
 Result<> check_chosen(std::string_view noun, std::vector<std::string> allowed, const std::string& written) {
-  if (std::ranges::count(allowed, written) > 0) return {};
+  if (std::ranges::contains(allowed, written)) return {};
   std::erase(allowed, "");
   const bool is_pair = allowed.size() == 2;
   return fail(Code::kInvalidArgument, "unknown {} \"{}\"; use {}{}", noun, written, is_pair ? "" : "one of ",

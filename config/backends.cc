@@ -114,7 +114,7 @@ void read_settings(Backend& entry, Tree tree, const Tree* name_path, const Error
   entry.settings = type->defaults;
   const Fields declared = settings_fields(entry);
   if (tree.kind == Tree::Kind::kNull) tree.kind = Tree::Kind::kMap;
-  const bool has_name_path = std::ranges::count(declared, std::string_view("name_path"), &Field::key) > 0;
+  const bool has_name_path = std::ranges::contains(declared, std::string_view("name_path"), &Field::key);
   if (name_path != nullptr && has_name_path && tree.kind == Tree::Kind::kMap) {
     Tree& inner = tree.at_path("name_path");
     if (inner.kind == Tree::Kind::kNull || inner.kind == Tree::Kind::kScalar) {

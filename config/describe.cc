@@ -293,7 +293,7 @@ class PageBuilder {
   }
 
   std::string link_to(const Shape& section) {
-    if (std::ranges::count(linked_, section.name, &Shape::name) == 0) linked_.push_back(section);
+    if (!std::ranges::contains(linked_, section.name, &Shape::name)) linked_.push_back(section);
     return fmt::format("[`{0}`](#{0})", section.name);
   }
 

@@ -101,7 +101,7 @@ HostIdentity host_identity() {
 bool is_this_host(std::string_view host, const HostIdentity& identity) {
   if (is_loopback(host) || is_every_address(host)) return true;
   if (!is_address(host)) return likeness(host, identity.hostname) != Likeness::kNone;
-  return std::ranges::find(identity.addresses, plain_host(host)) != identity.addresses.end();
+  return std::ranges::contains(identity.addresses, plain_host(host));
 }
 
 }  // namespace kraken::config

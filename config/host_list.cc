@@ -61,7 +61,7 @@ Result<HostList> HostList::parse(const std::vector<std::string>& items) {
 }
 
 bool HostList::has(std::string_view host, std::string_view address) const {
-  if (std::ranges::find(names_, plain_host(host)) != names_.end()) return true;
+  if (std::ranges::contains(names_, plain_host(host))) return true;
   Bytes bytes{};
   return read_address(address, bytes) &&
          std::ranges::any_of(networks_, [&](const Network& network) { return network.has(bytes); });

@@ -62,7 +62,7 @@ Result<> check_issuer(Issuer& entry, const std::vector<Issuer>& earlier) {
     return fail(Code::kInvalidArgument, "has whitespace in `issuer`");
   if (!entry.jwks.empty() && !entry.jwks.starts_with('/') && !is_secure_url(entry.jwks))
     return fail(Code::kInvalidArgument, "has the invalid jwks \"{}\"; use a file path or an https:// URL", entry.jwks);
-  if (std::ranges::count(earlier, entry.issuer, &Issuer::issuer) > 0)
+  if (std::ranges::contains(earlier, entry.issuer, &Issuer::issuer))
     return fail(Code::kInvalidArgument, "names {}, which is then listed twice", entry.issuer);
   return {};
 }
@@ -107,7 +107,7 @@ bool Issuer::admits_strangers() const {
   std::string_view name = issuer;
   if (name.starts_with(kScheme)) name.remove_prefix(kScheme.size());
   if (name.ends_with('/')) name.remove_suffix(1);
-  return claims.empty() && std::ranges::find(kSharedIssuers, name) != kSharedIssuers.end();
+  return claims.empty() && std::ranges::contains(kSharedIssuers, name);
 }
 
 }  // namespace kraken::config

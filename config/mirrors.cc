@@ -33,7 +33,7 @@ void set_address(RegistryBackend& server, std::string url) {
 bool names_same_host(const Mirror& one, const Mirror& other) {
   const std::vector<std::string> hosts = std::get<RegistryBackend>(one.upstream(false).settings).hosts();
   return std::ranges::any_of(std::get<RegistryBackend>(other.upstream(false).settings).hosts(),
-                             [&hosts](const std::string& host) { return std::ranges::count(hosts, host) > 0; });
+                             [&hosts](const std::string& host) { return std::ranges::contains(hosts, host); });
 }
 
 Result<> check_mirror(Mirror& mirror, const std::vector<Mirror>& earlier) {

@@ -45,7 +45,7 @@ Fields ignore_fields(NotifiedEndpoint& endpoint) {
 
 Result<> check_endpoint(NotifiedEndpoint& endpoint, const std::vector<NotifiedEndpoint>& earlier) {
   if (endpoint.name.empty() || endpoint.url.empty()) return fail(Code::kInvalidArgument, "needs a name and a url");
-  if (std::ranges::count(earlier, endpoint.name, &NotifiedEndpoint::name) > 0)
+  if (std::ranges::contains(earlier, endpoint.name, &NotifiedEndpoint::name))
     return fail(Code::kInvalidArgument, "is the second one named {}; rename one", endpoint.name);
   endpoint.threshold = std::max<std::uint32_t>(endpoint.threshold, 1);
   return check_plaintext(endpoint);

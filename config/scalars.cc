@@ -69,9 +69,9 @@ void add_scalar_errors(const std::string& path, const Tree& value, std::vector<s
   };
   const bool is_url = key.ends_with("url");   // its path or query may hold a token
   const bool is_from_flag = value.line == 0;  // and so through a shell already
-  const bool is_address = is_url || std::ranges::count(kAddressKeys, key) > 0 || value.scalar.contains("://");
+  const bool is_address = is_url || std::ranges::contains(kAddressKeys, key) || value.scalar.contains("://");
   const bool has_login =
-      std::ranges::count(kHostKeys, key) > 0 ? value.scalar.contains('@') : is_address && has_user_part(value.scalar);
+      std::ranges::contains(kHostKeys, key) ? value.scalar.contains('@') : is_address && has_user_part(value.scalar);
   if (has_login) {
     add(value, path, kHasUserPart);
   } else if (!is_url && !is_from_flag && !spelling_error(value.scalar).empty()) {

@@ -234,7 +234,7 @@ const ForeignKey* foreign_key(std::string_view path) {
     if (key.path.starts_with("cleanup.")) return before.ends_with('_');
     // Anywhere else it is one of our own keys, indented by mistake.
     const bool is_own = key.path == "backends" || key.path == "remotes";
-    return before.empty() || (!is_own && std::ranges::find(kRoles, before) != kRoles.end());
+    return before.empty() || (!is_own && std::ranges::contains(kRoles, before));
   };
   const auto it = std::ranges::find_if(foreign_keys(), ends_so);
   return it == foreign_keys().end() ? nullptr : &*it;
@@ -244,7 +244,7 @@ void take_stock_names(Tree& tree, Role role) {
   const Tree* zap = tree.find("zap");
   if (const Tree* level = zap == nullptr ? nullptr : zap->find("level"); level != nullptr) {
     constexpr std::array<std::string_view, 3> kWorse{"dpanic", "panic", "fatal"};
-    if (std::ranges::find(kWorse, level->scalar) != kWorse.end()) tree.at_path("zap.level").scalar = "error";
+    if (std::ranges::contains(kWorse, level->scalar)) tree.at_path("zap.level").scalar = "error";
   }
   add_stock_units(tree, "");
   rename(tree, kBothNames);

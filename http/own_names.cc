@@ -49,7 +49,7 @@ std::set<std::string> qualified_names(const std::string& hostname, const std::st
   const std::string label = full.substr(0, full.find('.'));
   std::set<std::string> names{full, label, label + ".local"};
   for (const auto& words : words_by_line(hosts)) {
-    if (std::ranges::count(words, label) == 0) continue;
+    if (!std::ranges::contains(words, label)) continue;
     for (const std::string& name : words)
       if (name.starts_with(label + ".")) names.insert(name);
   }

@@ -159,7 +159,7 @@ std::vector<Login> saved_logins() {
   const auto saved = parse_message<SavedLogin>(path ? file::read_all(*path, kLoginBytesMax).value_or("") : "");
   if (!saved) return {};
   std::vector<Login> logins(1, *saved);
-  logins.insert(logins.end(), saved->others.begin(), saved->others.end());
+  logins.append_range(saved->others);
   return logins;
 }
 

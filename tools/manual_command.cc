@@ -144,7 +144,7 @@ class Reference {
     for (const auto& [row, uses] : uses_)
       if (is_common(row)) out.print("{}", row);
     for (const auto& [command, path] : commands_)
-      if (std::ranges::count(kForInstallers, path) == 0) print_command(*command, path, out);
+      if (!std::ranges::contains(kForInstallers, path)) print_command(*command, path, out);
     out.print("\n## Commands for installers\n\nThe deployment scripts and the Helm chart call these.\n");
     for (const std::string_view path : kForInstallers) {
       const auto found = std::ranges::find(commands_, path, &Entry::second);

@@ -41,7 +41,7 @@ http::Answer write_response(const T& response, [[maybe_unused]] int indent = -1)
 template <class T>
 Result<T> read_response(http::Answer answer, std::string_view sender) {
   bool is_value = is_success(answer.status);
-  if constexpr (requires { T::kStatuses; }) is_value = std::ranges::count(T::kStatuses, answer.status) > 0;
+  if constexpr (requires { T::kStatuses; }) is_value = std::ranges::contains(T::kStatuses, answer.status);
   if (!is_value) return std::unexpected(error_of(answer, sender));
   if constexpr (std::is_void_v<T>) {
     return {};

@@ -45,7 +45,7 @@ class LimitedEvents final : public JsonEvents {
     return is_silent() || handler_->end_array();
   }
   bool key(string_t& name) override {
-    if (depth_ == 1) is_skipping_ = std::ranges::count(limits_.skipped, std::string_view(name)) > 0;
+    if (depth_ == 1) is_skipping_ = std::ranges::contains(limits_.skipped, std::string_view(name));
     return is_silent() || handler_->key(name);
   }
   bool parse_error(std::size_t position, const std::string& /*token*/,

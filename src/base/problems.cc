@@ -22,7 +22,7 @@ RaisedProblems raised_problems() {
   const std::scoped_lock lock(problem_checks().mutex);
   for (const ProblemCheck* check : problem_checks().all)
     for (RaisedProblem& problem : check->find_())
-      if (std::ranges::find(found, problem) == found.end()) found.push_back(std::move(problem));
+      if (!std::ranges::contains(found, problem)) found.push_back(std::move(problem));
   return found;
 }
 

@@ -28,7 +28,7 @@ constexpr Duration kLookMax = 4s;  // of all
 
 using Texts = std::vector<std::string>;
 
-bool has(const Texts& all, const std::string& one) { return std::ranges::find(all, one) != all.end(); }
+bool has(const Texts& all, const std::string& one) { return std::ranges::contains(all, one); }
 
 void add(Texts& all, const std::string& one) {
   if (!has(all, one)) all.push_back(one);

@@ -223,7 +223,7 @@ Result<Resolver::Addresses> Resolver::ask_system(const std::string& name) {
     endpoint.resize(one->ai_addrlen);
     std::memcpy(endpoint.data(), one->ai_addr, one->ai_addrlen);
     // A name with several lines in /etc/hosts comes more than once.
-    if (std::ranges::find(out, endpoint.address()) == out.end()) out.push_back(endpoint.address());
+    if (!std::ranges::contains(out, endpoint.address())) out.push_back(endpoint.address());
   }
   return out;
 }

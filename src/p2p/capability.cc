@@ -78,7 +78,7 @@ std::string describe_holder(const net::CertificateFacts& certificate) {
 std::string Capability::why_not(const Digest& blob, const PeerId& peer, std::string_view address) const {
   if (digest != blob && !is_for_outage()) return "it was issued for another blob";
   if (peer_id != peer) return "it was issued to another peer";
-  if (std::ranges::find(addresses, plain(address)) == addresses.end())
+  if (!std::ranges::contains(addresses, plain(address)))
     return fmt::format("it was issued to a peer at {}", fmt::join(addresses, " or "));
   return {};
 }

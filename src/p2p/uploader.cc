@@ -106,7 +106,7 @@ void Uploader::give() {
     link->sending.run = {upload.piece, upload.count};
     link->sending.left = bytes_of(link->session->metainfo(), *link->sending.run).length;
     link->sending.has_begun = false;
-    if (std::ranges::find(uploading_, link) == uploading_.end()) uploading_.push_back(link);
+    if (!std::ranges::contains(uploading_, link)) uploading_.push_back(link);
     link->out.wake.notify();
   }
   if (const MonotonicTime next = giver_.next_tick(now()); next < give_at_) {

@@ -18,8 +18,8 @@ Error blamed(Error error) {
   constexpr Code kAboutObject[] = {Code::kNotFound, Code::kTooLarge,       Code::kCorrupt,
                                    Code::kConflict, Code::kDigestMismatch, Code::kOutcomeUnknown};
   // A rate limit or a server error is the same for all nodes, but each has its own credentials and its own route.
-  const bool is_same_for_all = (error.is_refusal() && error.code != Code::kDenied) ||
-                               std::ranges::find(kAboutObject, error.code) != std::end(kAboutObject);
+  const bool is_same_for_all =
+      (error.is_refusal() && error.code != Code::kDenied) || std::ranges::contains(kAboutObject, error.code);
   error.blame = is_same_for_all ? Blame::kBackend : Blame::kAccess;
   return error;
 }

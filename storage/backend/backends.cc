@@ -324,7 +324,7 @@ bool Backends::is_public(const Repository& repository) const {
 Result<std::optional<Repository>> Backends::mirror_of(std::string_view host, const Repository& repository) const {
   const std::string wanted = canonical_host(host);
   std::vector<const Entry*> candidates = all_entries();
-  std::erase_if(candidates, [&](const Entry* entry) { return std::ranges::count(entry->hosts, wanted) == 0; });
+  std::erase_if(candidates, [&](const Entry* entry) { return !std::ranges::contains(entry->hosts, wanted); });
   if (candidates.empty()) return std::nullopt;
   for (const Entry* candidate : candidates) {
     const Entry& entry = *candidate;

@@ -48,7 +48,7 @@ Code meaning_of(int status) {
 bool is_transient(const Result<http::ClientResponse>& response) {
   if (!response) return response.error().code == Code::kClosed;
   constexpr int kStatuses[] = {408, 425, 500, 502, 503, 504};
-  return std::ranges::count(kStatuses, response->status) > 0 && !response->headers.has("Retry-After");
+  return std::ranges::contains(kStatuses, response->status) && !response->headers.has("Retry-After");
 }
 
 /// From Retry-After, or after a 429 from one of the drafts of RateLimit. 0: the response does not say.

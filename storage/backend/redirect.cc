@@ -15,7 +15,7 @@ constexpr int kHopsMax = 5;
 
 bool is_redirect(const http::ClientResponse& answer) {
   constexpr int kStatuses[] = {301, 302, 303, 307, 308};
-  return std::ranges::find(kStatuses, answer.status) != std::end(kStatuses);
+  return std::ranges::contains(kStatuses, answer.status);
 }
 
 http::Url url_of(const http::ClientRequest& request) {

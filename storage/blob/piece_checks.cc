@@ -104,7 +104,7 @@ bool PieceChecks::compared(std::uint64_t offset, std::uint64_t length) const {
   if (damaged()) return false;
   std::scoped_lock lock(mutex_);
   for (std::uint32_t piece = piece_of(offset); piece <= piece_of(offset + length - 1); ++piece)
-    if (!compared_.test(piece) || std::ranges::find(reading_, piece) != reading_.end()) return false;
+    if (!compared_.test(piece) || std::ranges::contains(reading_, piece)) return false;
   return true;
 }
 

@@ -104,7 +104,7 @@ void forget_unused_authorities() {
   const std::vector<Login> logins = saved_logins();
   std::error_code ec;
   for (const auto& entry : std::filesystem::directory_iterator(*directory, ec))
-    if (std::ranges::count(logins, entry.path().string(), &Login::ca) == 0) std::filesystem::remove(entry.path(), ec);
+    if (!std::ranges::contains(logins, entry.path().string(), &Login::ca)) std::filesystem::remove(entry.path(), ec);
 }
 
 }  // namespace kraken::tools

@@ -98,7 +98,7 @@ Result<api::Saved> put_user(const AddUserArguments& arguments) {
   KR_CHECK(cluster.connect(api::kPermissions.put_user.ports));  // the list is also served on another port
   // Also with --replace: without a CA this is plain HTTP, which a node with TLS must refuse before it gets the hash.
   KR_TRY(const api::Directory directory, cluster.call(api::kPermissions.list()));
-  if (!arguments.replace && std::ranges::count(directory.users, arguments.name, &api::Directory::User::name) > 0)
+  if (!arguments.replace && std::ranges::contains(directory.users, arguments.name, &api::Directory::User::name))
     return fail(Code::kConflict, "user {} exists; pass --replace to change their password", arguments.name);
   KR_TRY(const std::string password, read_new_password());
   KR_TRY(const std::string line, access::line_of(arguments.name, password));

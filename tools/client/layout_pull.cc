@@ -78,7 +78,7 @@ Result<LayoutManifest> pull_image(const Transfer& blobs, const std::string& refe
   KR_CHECK(blobs.download(std::move(survey)));
   for (const LayoutManifest& manifest : manifests) {
     KR_CHECK(file::replace(blobs.root / manifest.digest.hex(), manifest.body));
-    if (std::ranges::count(pulled, manifest.digest) == 0) pulled.push_back(manifest.digest);
+    if (!std::ranges::contains(pulled, manifest.digest)) pulled.push_back(manifest.digest);
   }
   return std::move(manifests.back());
 }
@@ -146,7 +146,7 @@ std::vector<std::string> find_attachments(Registry& registry, std::span<const Di
   });
   if (!asked) doubt = asked.error();
   std::vector<std::string> all;
-  for (const auto& some : found) all.insert(all.end(), some.begin(), some.end());
+  for (const auto& some : found) all.append_range(some);
   return all;
 }
 

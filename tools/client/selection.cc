@@ -47,7 +47,7 @@ struct Scan {
     if (broken) return refuse("the link " + path + " is broken");
     if (std::ranges::none_of(allowed, std::bind_front(is_inside, target)))
       return refuse("the link " + path + " leaves the directory");
-    if (std::ranges::count(open, target) > 0) return refuse("the link " + path + " is a loop");
+    if (std::ranges::contains(open, target)) return refuse("the link " + path + " is a loop");
     if (entry.is_directory()) return add_directory(target, path + "/");
     if (!entry.is_regular_file()) return refuse(path + " is not a regular file");
     if (const auto valid = artifact::check_path(path); !valid) return refuse(valid.error().detail);

@@ -169,7 +169,7 @@ Result<Recovery> prepare(const RepairArguments& arguments, const config::NodeCon
   KR_TRY(const std::vector<config::Member> members, config::members(config));
   std::set<std::string> running;
   for (const config::Member& member : members) {
-    if (std::ranges::find(recovery.plan.labels, member.label) != recovery.plan.labels.end()) continue;
+    if (std::ranges::contains(recovery.plan.labels, member.label)) continue;
     const bool answers = accepts(member.host, config.raft.port);
     out.print("{:<20} {}:{} {}\n", member.label, member.host, config.raft.port, answers ? "reachable" : "unreachable");
     if (answers) running.insert(member.label);

@@ -132,7 +132,7 @@ class NodePlanner {
   /// Whether the witness has seen the replacement.
   bool has_connected(const HostGoal& node) const {
     const auto& claimed = of(*witness_).self().ring.claimed;
-    return claimed && std::ranges::count(*claimed, node.label) > 0;
+    return claimed && std::ranges::contains(*claimed, node.label);
   }
 
   Step& add(const std::string& action, const HostGoals& hosts, const std::string& waits_for = "") {
@@ -208,7 +208,7 @@ class NodePlanner {
 
   const Goal& goal_;
   const FactsByHost& facts_;
-  const HostGoal* witness_ = nullptr;              // the node with the newest ring; null if none reports one
+  const HostGoal* witness_ = nullptr;               // the node with the newest ring; null if none reports one
   std::map<std::string, health::RingMember> ring_;  // its active members
   HostGoals replacements_;
   Plan plan_;

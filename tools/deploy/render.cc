@@ -160,7 +160,7 @@ class Renderer {
     std::ranges::replace(mirrors_, "_default", "*");
     std::istringstream earlier(read_input(out_ / "names").value_or(""));
     for (std::string name; earlier >> name;)
-      if (std::ranges::count(mirrors_, name) == 0) names_.insert(name);
+      if (!std::ranges::contains(mirrors_, name)) names_.insert(name);
     for (const auto& current : {endpoints(hosts_, "LB_PROXY_PORT"), site_.list("CLUSTER_LB_PROXY")})
       names_.insert(current.begin(), current.end());
     KR_CHECK(write_output(out_ / "names", fmt::format("{}\n", fmt::join(names_, "\n"))));
@@ -168,7 +168,7 @@ class Renderer {
     // An open cluster answers only to the host names that it lists.
     for (const std::string& balancer : site_.list("CLUSTER_LB_TRACKER")) {
       const std::string host = host_of_endpoint(balancer);
-      if (is_open() && !config::is_address(host) && std::ranges::count(names_, host, host_of_endpoint) == 0)
+      if (is_open() && !config::is_address(host) && !std::ranges::contains(names_, host, host_of_endpoint))
         names_.insert(balancer);
     }
     return {};

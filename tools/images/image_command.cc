@@ -414,7 +414,7 @@ Result<> push_images(const client::Layout& layout, const std::vector<Destination
     (moves ? order : others).push_back(staged.size());
     staged.push_back(*std::move(one));
   }
-  order.insert(order.end(), others.begin(), others.end());
+  order.append_range(others);
   for (const std::size_t i : order) {
     const Destination& to = destinations[i];
     if (are_many) {

@@ -176,7 +176,7 @@ Result<ContainerdMirrors> read_containerd(const HostFiles& files, const std::str
         if (!url.str().contains(agent)) continue;
         found.registries.insert(std::filesystem::path(directory).filename());
         const auto allowed = strings_of(host.at_path("capabilities"));
-        if (!allowed.empty() && std::ranges::count(allowed, "resolve") == 0 && files.text_to_edit(path) == *text)
+        if (!allowed.empty() && !std::ranges::contains(allowed, "resolve") && files.text_to_edit(path) == *text)
           found.without_resolve = path;
       }
     }

@@ -87,7 +87,7 @@ Result<std::vector<ContainerdFile>> read_with_imports(const HostFiles& files, co
     for (const std::string& pattern : file.imports())
       for (const std::string& path :
            expand_glob(files, (std::filesystem::path(file.path).parent_path() / pattern).lexically_normal()))
-        if (std::ranges::count(paths, path) == 0) paths.push_back(path);
+        if (!std::ranges::contains(paths, path)) paths.push_back(path);
     all.push_back(std::move(file));
   }
   return all;

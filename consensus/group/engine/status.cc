@@ -76,7 +76,7 @@ std::vector<std::string> StatusReporter::missing_voters(const Replica& replica) 
   if (following.size() >= wanted.size()) return {};
   for (const std::uint32_t member : wanted) {
     const std::string label = topology_.label_of(member);
-    if (std::ranges::count(following, member) == 0 && std::ranges::count(missing, label) == 0) missing.push_back(label);
+    if (!std::ranges::contains(following, member) && !std::ranges::contains(missing, label)) missing.push_back(label);
   }
   return missing;
 }

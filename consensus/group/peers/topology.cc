@@ -28,7 +28,7 @@ Topology::Topology(Context& context, Peers& peers, const LoadedIdentity& loaded,
 }
 
 bool Topology::belongs_here(ShardId shard) const {
-  return state_ && std::ranges::count(target(shard).voters, self_member_) != 0;
+  return state_ && std::ranges::contains(target(shard).voters, self_member_);
 }
 
 std::vector<std::string> Topology::voter_labels(ShardId shard) const {
@@ -57,7 +57,7 @@ std::string Topology::label_of(std::uint32_t member) const {
 }
 
 bool Topology::in_hashstate(std::string_view label) const {
-  return std::ranges::find(hashstate_, label, &Member::label) != hashstate_.end();
+  return std::ranges::contains(hashstate_, label, &Member::label);
 }
 
 Result<> Topology::set_hashstate(std::vector<Member> members) {

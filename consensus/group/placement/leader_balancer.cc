@@ -34,7 +34,7 @@ const PeerInfo* LeaderBalancer::successor(const Replica& replica, const raft::Co
 std::vector<std::string> LeaderBalancer::labels_to_reach(const Replica& replica) const {
   std::vector<std::string> labels = topology_.voter_labels(replica.shard);
   for (const raft::ReplicaId id : raft::members(replica.core.conf()))
-    if (const auto peer = topology_.peer_of(id); peer && std::ranges::count(labels, peers_[*peer].label) == 0)
+    if (const auto peer = topology_.peer_of(id); peer && !std::ranges::contains(labels, peers_[*peer].label))
       labels.push_back(peers_[*peer].label);
   return labels;
 }
@@ -52,7 +52,7 @@ void LeaderBalancer::avoid_cut_links() {
       const PeerInfo* peer = successor(*replica, follower);
       if (!peer) continue;
       // A departing node would only pass leadership on again.
-      if (topology_.belongs_here(replica->shard) && std::ranges::count(wanted, raft::member_of(follower.id)) == 0)
+      if (topology_.belongs_here(replica->shard) && !std::ranges::contains(wanted, raft::member_of(follower.id)))
         continue;
       if (replica->shard == kSystemShard && !topology_.in_hashstate(peer->label)) continue;
       const std::size_t cut_off = links_.cut_off(peer->label, labels, {});

@@ -114,7 +114,7 @@ std::size_t ShardClient::pick_leader(ShardId shard) const {
   for (const std::uint32_t member : topology_.target(shard).voters)
     if (const auto peer = topology_.peer_of(member); peer && peers_.connected(*peer)) candidates.push_back(*peer);
   for (const auto& [member, peer] : topology_.members())
-    if (peers_.connected(peer) && std::ranges::count(candidates, peer) == 0) candidates.push_back(peer);
+    if (peers_.connected(peer) && !std::ranges::contains(candidates, peer)) candidates.push_back(peer);
   return candidates.empty() ? kNobody : candidates[state.rotation % candidates.size()];
 }
 

@@ -42,7 +42,7 @@ Result<> KnownNodes::learn(const api::HeartbeatReply& reply) {
   if (nodes.empty() || configured_.empty()) return {};
   // A ring with only a minority of the configured hosts may be that of another cluster.
   const auto in_ring =
-      std::ranges::count_if(configured_, [&](const auto& host) { return std::ranges::count(nodes, host) > 0; });
+      std::ranges::count_if(configured_, [&](const auto& host) { return std::ranges::contains(nodes, host); });
   std::string id;
   {
     const std::scoped_lock lock(mutex_);
@@ -61,7 +61,7 @@ void KnownNodes::append_to(std::vector<net::HostPort>& hosts, std::uint16_t port
   const std::scoped_lock lock(mutex_);
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
     const std::string& node = nodes_[(key % nodes_.size() + i) % nodes_.size()];
-    if (std::ranges::find(hosts, node, &net::HostPort::host) == hosts.end()) hosts.push_back({node, port});
+    if (!std::ranges::contains(hosts, node, &net::HostPort::host)) hosts.push_back({node, port});
   }
 }
 

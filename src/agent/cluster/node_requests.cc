@@ -329,7 +329,7 @@ net::Task<http::Answer> NodeRequests::run(std::vector<Hosts*> roles, api::Reques
   std::vector<net::HostPort> nodes;
   for (Hosts* hosts : roles) {
     KR_CO_TRY(const auto order, co_await hosts->in_order(request.key));
-    nodes.insert(nodes.end(), order.begin(), order.end());
+    nodes.append_range(order);
   }
   auto call = std::make_shared<Call>(*this, std::move(message), std::move(request), nodes);
   auto response = co_await call->run();

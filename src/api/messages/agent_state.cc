@@ -61,7 +61,7 @@ Records settle_in_place(Records records) {
         std::find_if(first, records.end(), [&](const AgentStatus* other) { return other->name != (*first)->name; });
     const Records hosts = one_for_each_host({first, last});
     mark_clones(hosts);
-    settled.insert(settled.end(), hosts.begin(), hosts.end());
+    settled.append_range(hosts);
     first = last;
   }
   for (AgentStatus* const agent : settled) agent->state = state_of(*agent);
@@ -90,4 +90,4 @@ std::vector<Agent> settle(std::vector<Agent> records) {
 template std::vector<AgentStatus> settle(std::vector<AgentStatus>);
 template std::vector<FleetAgent> settle(std::vector<FleetAgent>);
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -25,7 +25,7 @@ using std::chrono::seconds;
 
 constexpr std::size_t kIdTokenBytesMax = 12 * 1024;  // fits a header limit of 16 KB
 constexpr std::size_t kSetBytesMax = 1 << 20;
-constexpr seconds kIssuerSkew{60};         // of the issuer's clock
+constexpr seconds kIssuerSkew{60};   // of the issuer's clock
 constexpr seconds kVerifyEvery{60};  // an x5c certificate may expire before its token
 constexpr Duration kFetchEvery = std::chrono::hours(1);
 constexpr Duration kFetchAtMost = std::chrono::minutes(1);
@@ -174,7 +174,7 @@ Result<Token> Issuers::check(const Issuer& issuer, std::string_view text, WallTi
   const json& claims = parts->claims;
   const std::string algorithm = text_at(header, "alg");
   const config::Issuer& said = issuer.said;
-  if (std::ranges::find(said.algorithms, algorithm) == said.algorithms.end())
+  if (!std::ranges::contains(said.algorithms, algorithm))
     return denied(fmt::format("token signing algorithm \"{:.32}\" is not allowed", algorithm));
   for (const char* member : kRefused)
     if (header.contains(member)) return denied(fmt::format("token header parameter \"{}\" is not allowed", member));
@@ -197,9 +197,7 @@ Result<Token> Issuers::check(const Issuer& issuer, std::string_view text, WallTi
   } else {
     const std::string name = text_at(header, "kid");
     const std::scoped_lock lock(mutex_);
-    const auto is_named = [&](const IssuerKey& key) {
-      return name.empty() || std::ranges::find(key.names, name) != key.names.end();
-    };
+    const auto is_named = [&](const IssuerKey& key) { return name.empty() || std::ranges::contains(key.names, name); };
     if (std::ranges::none_of(issuer.keys, is_named))
       return fail(Code::kNotFound, "the token's signing key is not in the issuer's key set");
     if (std::ranges::none_of(issuer.keys, [&](const IssuerKey& key) { return is_named(key) && has_signed(key.key); }))

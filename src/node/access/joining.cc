@@ -166,7 +166,7 @@ std::vector<std::string> Joining::addresses_for(const api::AgentJoin& asked, con
   const auto add = [&](const std::string& text) {
     const std::string address = config::plain_host(text);
     if (!config::is_address(address) || config::is_every_address(address) || !nodes || nodes->has({}, address)) return;
-    if (addresses.size() < kAddressesMax && std::ranges::count(addresses, address) == 0) addresses.push_back(address);
+    if (addresses.size() < kAddressesMax && !std::ranges::contains(addresses, address)) addresses.push_back(address);
   };
   add(source);
   std::ranges::for_each(asked.addresses, add);

@@ -42,7 +42,7 @@ net::Task<bool> is_on_record(SubjectRecords records, const std::vector<metadata:
                              std::string subject) {
   const std::string name = without_kind(subject);
   if (subject.starts_with(kNodeKind))
-    co_return std::ranges::count(records.nodes.members(), name, &peers::Member::label) > 0;
+    co_return std::ranges::contains(records.nodes.members(), name, &peers::Member::label);
   const bool is_named =
       std::ranges::any_of(rights, [&](const auto& row) { return policy::is_about(row.name, subject); });
   if (records.gate.has_issuer(subject)) co_return is_named;  // a pattern among its rules would match any name
@@ -68,7 +68,7 @@ net::Task<api::Names> known_among(SubjectRecords records, api::Names subjects, s
                                                                 peers::ready(seen_here(records.gate, request))));
   for (const std::string& subject : others)
     if (std::ranges::any_of(answers.values, [&](const api::SeenSubjects& node) {
-          return std::ranges::count(node.subjects, subject) > 0;
+          return std::ranges::contains(node.subjects, subject);
         }))
       known.push_back(subject);
   if (!known.empty()) co_return known;

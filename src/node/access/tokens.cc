@@ -65,7 +65,7 @@ std::string_view action_for(Verb verb) {
 }
 
 bool Scope::covers(Verb verb, std::string_view name) const {
-  return repository == name && std::ranges::find(actions, action_for(verb)) != actions.end();
+  return repository == name && std::ranges::contains(actions, action_for(verb));
 }
 
 bool Token::covers(Verb verb, std::string_view repository) const {
@@ -84,7 +84,7 @@ Result<std::vector<Scope>> parse_scopes(const std::vector<std::string>& values) 
       Scope scope{.repository = std::string(one.substr(kType.size(), colon - kType.size())), .actions = {}};
       for (const std::string_view action : split(one.substr(colon + 1), ',')) {
         for (const std::string_view known : {"pull", "push", "delete"})
-          if ((action == known || action == "*") && std::ranges::find(scope.actions, known) == scope.actions.end())
+          if ((action == known || action == "*") && !std::ranges::contains(scope.actions, known))
             scope.actions.emplace_back(known);
       }
       if (!Repository::parse(scope.repository)) continue;

@@ -25,7 +25,7 @@ class BucketStore final : public Store {
     constexpr std::size_t kPage = 1000;
     for (std::vector<std::string> all;;) {
       KR_CO_TRY(const auto page, co_await backend_->names(root_ + prefix, all.empty() ? "" : all.back(), kPage));
-      all.insert(all.end(), page.begin(), page.end());
+      all.append_range(page);
       if (page.size() < kPage) co_return all;
     }
   }

@@ -360,7 +360,7 @@ class Creation {
 /// Backups that are written to an empty mount point must not end the problem, so only the vanished one's return does.
 net::Task<> check_earlier_backups(Job& job, const Location& location, const State& before) {
   KR_CO_TRY(const auto names, co_await location.store().names(kSetsPrefix));
-  const auto is_there = [&](const std::string& id) { return std::ranges::count(names, id) > 0; };
+  const auto is_there = [&](const std::string& id) { return std::ranges::contains(names, id); };
   const bool has_moved = !before.location.empty() && before.location != location.name();
   std::optional<Vanished> vanished = before.vanished;
   if (has_moved || job.request.take_over || (vanished && is_there(vanished->id))) {

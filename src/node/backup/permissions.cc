@@ -25,7 +25,7 @@ bool is_documented(const Value& row) { return row && !policy::RowText::parse(*ro
 /// A three-way merge of each permission.
 Value merged_rule(const Value& base, const Value& saved, const Value& own) {
   const auto has = [](const Value& rule, const std::string& permission) {
-    return std::ranges::count(policy::may_of(rule.value_or("")), permission) > 0;
+    return std::ranges::contains(policy::may_of(rule.value_or("")), permission);
   };
   std::vector<std::string> may = policy::may_of(saved.value_or(""));
   std::erase_if(may, [&](const std::string& one) { return has(base, one) && !has(own, one); });

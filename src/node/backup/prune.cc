@@ -81,7 +81,7 @@ net::Task<PruneResult> prune(Job& job) {
   const PrunePolicy policy{.keep_last = job.request.keep_last.value_or(settings.keep_last),
                            .keep_days = job.request.keep_days.value_or(settings.keep_days)};
   const PrunePlan plan = plan_pruning(sets, policy, unix_now());
-  const auto expires = [&](const std::string& id) { return std::ranges::count(plan.expired, id) > 0; };
+  const auto expires = [&](const std::string& id) { return std::ranges::contains(plan.expired, id); };
 
   Sweep sweep{
       .job = job, .location = location, .spares_unlisted = std::ranges::any_of(plan.kept, &Listed::is_incomplete)};

@@ -143,7 +143,7 @@ class Refill {
     for (const auto& node : ring->members()) {  // each agent reports to one node
       const auto known = co_await job_.cluster.nodes.call(node.label, api::kBackup.agents());
       if (known) {
-        agents.insert(agents.end(), known->agents.begin(), known->agents.end());
+        agents.append_range(known->agents);
       } else {
         KR_CO_CHECK(
             co_await job_.note(fmt::format("cannot list the agents of node {}: {}", node.label, known.error().detail)));
@@ -229,7 +229,7 @@ net::Task<RepairResult> repair(Job& job) {
 
   KR_CO_TRY(const Parts repositories, co_await export_shards(job, Rows::kRepositoriesWithCached));
   KR_CO_TRY(Parts all, co_await export_shards(job, Rows::kBlobs));
-  all.insert(all.end(), repositories.begin(), repositories.end());
+  all.append_range(repositories);
   Refill refill(job, location ? &*location : nullptr);
   KR_CO_CHECK(co_await refill.run(std::move(all)));
 

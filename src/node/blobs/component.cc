@@ -13,7 +13,7 @@ namespace {
 std::vector<std::string> responding_first(const std::vector<std::string>& labels, const Options& options) {
   std::vector<std::string> responding, silent;
   for (const std::string& label : labels) (options.responds(label) ? responding : silent).push_back(label);
-  responding.insert(responding.end(), silent.begin(), silent.end());
+  responding.append_range(silent);
   return responding;
 }
 
@@ -96,7 +96,7 @@ net::Task<std::shared_ptr<const CachedMetaInfo>> Component::metainfo(Digest dige
 std::vector<std::string> Component::candidates(const Digest& digest, const metadata::BlobRow& row) const {
   std::vector<std::string> labels;
   const auto add = [&](const std::string& label) {
-    if (label != options_.self && std::ranges::find(labels, label) == labels.end()) {
+    if (label != options_.self && !std::ranges::contains(labels, label)) {
       labels.push_back(label);
     }
   };

@@ -11,7 +11,7 @@ net::Task<std::string> why_blocked(metadata::Client& client, Repository reposito
   std::vector<Digest> digests;
   digests.reserve(parts.manifests.size() + parts.blobs.size());
   for (const auto& manifest : parts.manifests) digests.push_back(manifest.digest);
-  digests.insert(digests.end(), parts.blobs.begin(), parts.blobs.end());
+  digests.append_range(parts.blobs);
   for (const Digest& digest : digests)
     if (const Result<> allowed = client.blocks().check(digest); !allowed) co_return allowed.error().detail;
   co_return std::string();

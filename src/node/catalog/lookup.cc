@@ -21,7 +21,7 @@ net::Task<std::vector<DigestName>> with_others(Catalog& catalog, const std::vect
   std::vector<net::Task<metadata::BlobFound>> questions;
   for (const Descriptor& reference : references) {
     const DigestName name = reference.sha512.value_or(reference.digest);
-    if (std::ranges::find(unknown, name) != unknown.end()) continue;
+    if (std::ranges::contains(unknown, name)) continue;
     names.push_back(name);
     questions.push_back(catalog.metadata().blobs.get(reference.digest));
   }

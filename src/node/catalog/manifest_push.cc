@@ -42,8 +42,7 @@ state::TagTasks tasks_of(const Catalog& catalog, const ManifestPush& push) {
                                                    .has_subject = has_subject,
                                                    .from = push.from,
                                                    .request = push.request}))
-      if (std::ranges::find(tasks.replicate_to, remote) == tasks.replicate_to.end())
-        tasks.replicate_to.push_back(std::move(remote));
+      if (!std::ranges::contains(tasks.replicate_to, remote)) tasks.replicate_to.push_back(std::move(remote));
   };
   if (push.tags.empty()) add(push.manifest.str(), push.subject.has_value());
   for (const TagName& tag : push.tags) add(tag.str(), push.subject.has_value() || metadata::names_subject(tag.str()));
@@ -209,8 +208,7 @@ std::vector<DigestName> each_once(const std::vector<DigestName>& names) {
 std::vector<DigestName> names_of(const std::vector<Digest>& missing, const ManifestPush& push, const Reached& below) {
   std::vector<Descriptor> by_sha512 = push.by_sha512;
   for (const auto& level : below.brought)
-    for (const ManifestPush& child : level)
-      by_sha512.insert(by_sha512.end(), child.by_sha512.begin(), child.by_sha512.end());
+    for (const ManifestPush& child : level) by_sha512.append_range(child.by_sha512);
   std::vector<DigestName> names;
   for (const Digest& digest : missing) names.push_back(metadata::written_as(digest, by_sha512));
   return names;
@@ -361,7 +359,7 @@ net::Task<Written> store_manifest(Catalog& catalog, ManifestPush push) {
     std::erase_if(refs, [&](const state::AddRef& one) { return known_missing.contains(one.digest); });
     KR_CO_TRY(const auto without_record, co_await add_refs(catalog, refs, sizes));
     std::vector<DigestName> missing = names_of(without_record, push, below);
-    missing.insert(missing.end(), below.missing.begin(), below.missing.end());
+    missing.append_range(below.missing);
     Result<QuotaPort::Admitted> admitted;
     if (missing.empty()) admitted = co_await ask_quota(catalog, push, sizes);
     if (!admitted || !missing.empty()) KR_CO_CHECK(co_await withdraw(catalog, refs));

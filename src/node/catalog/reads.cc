@@ -66,7 +66,7 @@ net::Task<metadata::TagsPage> without_stranded(const Catalog& catalog, Repositor
     checked = page.tags.size();
     if (!page.more || checked >= limit) break;
     KR_CO_TRY(const auto next, co_await rows.list(repository, last, limit - static_cast<std::uint32_t>(checked)));
-    page.tags.insert(page.tags.end(), next.tags.begin(), next.tags.end());
+    page.tags.append_range(next.tags);
     page.more = next.more;
   }
   co_return page;

@@ -73,7 +73,7 @@ net::Task<> restore_attachments(Catalog& catalog, Repository repository, Digest 
     metadata::Pages pages(client, client.shards().of(repository), question, Read::kLinearizable);
     while (pages.has_next()) {
       KR_CO_TRY(const auto page, co_await pages.next());
-      attachments.insert(attachments.end(), page.manifests.begin(), page.manifests.end());
+      attachments.append_range(page.manifests);
     }
   }
   for (const auto& attachment : attachments) {

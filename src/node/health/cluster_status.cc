@@ -100,7 +100,7 @@ void add_up(ClusterStatus& status, const NodeStatus& node) {
   repair.add(node.repair);
   for (const std::string& digest : node.repair.lost.value_or(Strings())) {
     Strings& lost = repair.lost ? *repair.lost : repair.lost.emplace();
-    if (std::ranges::find(lost, digest) == lost.end()) lost.push_back(digest);
+    if (!std::ranges::contains(lost, digest)) lost.push_back(digest);
   }
   status.traffic.add(node.traffic);
   status.last_hour = status.last_hour + node.last_hour;
@@ -157,4 +157,4 @@ ClusterStatus cluster_status(std::vector<NodeStatus> nodes, std::size_t nodes_in
   return out;
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -44,7 +44,7 @@ net::Task<> get_output(Deps deps, Exchange& exchange, api::Jobs::Resume request)
 net::Task<std::vector<Record>> all_records(Deps deps) {
   KR_CO_TRY(auto records, co_await net::on(deps.runner.executor(), deps.runner.list()));
   KR_CO_TRY(const auto others, co_await deps.cluster_jobs.records());
-  records.insert(records.end(), others.begin(), others.end());
+  records.append_range(others);
   std::ranges::sort(records, std::greater(), &Record::started_ms);
   co_return records;
 }

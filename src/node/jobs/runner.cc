@@ -166,7 +166,7 @@ net::Task<> Runner::tidy() {
   KR_CO_TRY(auto records, co_await load(Read::kLocal));
   for (const Record& record : take_old(records)) {
     const std::string name = kJobRuns.of(record.id);
-    if (std::ranges::count(rows, name, &metadata::Setting::name) == 0) continue;
+    if (!std::ranges::contains(rows, name, &metadata::Setting::name)) continue;
     KR_CO_CHECK(co_await metadata_.settings().erase(kJobCancels.of(record.id)));
     KR_CO_CHECK(co_await metadata_.settings().erase(name));
   }

@@ -91,7 +91,7 @@ net::Task<std::vector<state::ShareRow>> shares_of(Client& client, Repository rep
     const auto end = std::ranges::next(next, state::kPageMax, digests.end());
     const state::GetShares query{repository, {std::exchange(next, end), end}};
     KR_CO_TRY(const auto page, co_await ask(client, client.shards().of(repository), query, Read::kLinearizable));
-    shares.insert(shares.end(), page.shares.begin(), page.shares.end());
+    shares.append_range(page.shares);
   }
   co_return shares;
 }

@@ -16,7 +16,7 @@ inline bool is_lost(const state::BlobRow& row) {
 /// Whether a repository whose blobs go to `backend` can rely on this one: a node has it, or that backend does durably.
 inline bool is_secured(const state::BlobRow& row, std::string_view backend) {
   if (!std::ranges::all_of(row.holders, &state::Holder::suspect)) return true;
-  return !backend.starts_with('~') && std::ranges::find(row.backends, backend) != row.backends.end();
+  return !backend.starts_with('~') && std::ranges::contains(row.backends, backend);
 }
 
 }  // namespace kraken::metadata

@@ -106,7 +106,7 @@ class Repair {
     std::vector<std::string> labels;
     if (blob.row == nullptr) {
       for (const std::string& owner : ring_.owners(blob.digest, options_.max_replica))
-        if (std::ranges::count(nodes_, owner, &Node::label) == 0) labels.push_back(owner);
+        if (!std::ranges::contains(nodes_, owner, &Node::label)) labels.push_back(owner);
       return labels;
     }
     for (const Holder& holder : blob.row->holders)
@@ -131,7 +131,7 @@ class Repair {
   void check(const Blob& blob) {
     const std::vector<std::string> owners = ring_.owners(blob.digest, options_.max_replica);
     for (Node& node : nodes_) {
-      const auto kind = classify(blob, node, std::ranges::count(owners, node.label) > 0);
+      const auto kind = classify(blob, node, std::ranges::contains(owners, node.label));
       if (!kind) continue;
       Finding finding{*kind, node.label, blob.digest, blob.bytes};
       if (finding.is_damage()) {
@@ -220,4 +220,4 @@ Result<Report> run(const std::vector<StoppedNode>& nodes, const ring::Ring& ring
   return repair.report;
 }
 
-}  // namespace kraken::offline_repair
+}  // namespace kraken::offline

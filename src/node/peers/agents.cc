@@ -79,7 +79,7 @@ Result<std::string> check_revocation(const Fleet& fleet, const std::string& name
   const auto& agents = fleet.agents;
   const auto host = std::ranges::find(agents, name, &FleetAgent::name);
   const bool is_label =
-      host == agents.end() || host->identity.empty() || std::ranges::count(agents, name, &FleetAgent::identity) > 0;
+      host == agents.end() || host->identity.empty() || std::ranges::contains(agents, name, &FleetAgent::identity);
   if (!is_label)
     return fail(Code::kConflict,
                 "nothing was revoked: {} uses the certificate of agent:{}. Revoke that name, which locks out every "

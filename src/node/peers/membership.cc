@@ -89,7 +89,7 @@ std::vector<std::string> Membership::node_addresses() const {
 }
 
 bool Membership::forget_left(const std::string& label, const group::AdoptedRing& adopted) {
-  if (std::ranges::find(adopted.nodes, label, &group::RingNode::label) != adopted.nodes.end()) return false;
+  if (std::ranges::contains(adopted.nodes, label, &group::RingNode::label)) return false;
   const std::scoped_lock lock(mutex_);
   left_.erase(label);
   return true;

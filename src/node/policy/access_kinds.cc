@@ -24,7 +24,7 @@ Names in_usual_order(const Names& may) {
   constexpr std::array kOrder{"list", "pull", "push", "overwrite", "delete", "preheat", "admin"};
   Names ordered;
   std::ranges::copy_if(kOrder, std::back_inserter(ordered),
-                       [&may](const char* one) { return std::ranges::count(may, one) > 0; });
+                       [&may](const char* one) { return std::ranges::contains(may, one); });
   return ordered;
 }
 
@@ -137,7 +137,7 @@ class RuleKind final : public Kind {
   Result<> check(const Value& value, const Author& author) const override {
     const AccessRule& rule = of(value);
     KR_CHECK(author.check_subject(rule.to.front()));
-    if (std::ranges::count(rule.may, "admin") == 0) return {};
+    if (!std::ranges::contains(rule.may, "admin")) return {};
     if (rule.to.front().starts_with(access::kRobotPrefix))
       return fail(Code::kInvalidArgument, "a robot cannot have admin, with which it could renew its token");
     if (access::is_delegable(rule.repositories.front())) return {};
@@ -194,7 +194,7 @@ class TokenKind final : public Kind {
     const Robot& robot = of(value);
     if (!TagName::parse(robot.name))
       return fail(Code::kInvalidArgument, "invalid token name: use 1 to 128 letters, digits, '_', '-' or '.'");
-    if (std::ranges::count(robot.may, "admin") == 0) return {};
+    if (!std::ranges::contains(robot.may, "admin")) return {};
     return fail(Code::kInvalidArgument, "a token cannot have admin, with which it could renew itself");
   }
 

@@ -7,11 +7,11 @@
 namespace kraken::replication {
 
 bool Endpoint::hears(Action action) const {
-  return std::ranges::count(settings.ignored_actions, name(action)) == 0 && (action != Action::kPull || settings.pulls);
+  return !std::ranges::contains(settings.ignored_actions, name(action)) && (action != Action::kPull || settings.pulls);
 }
 
 bool Endpoint::hears_of(std::string_view media_type) const {
-  return std::ranges::count(settings.ignored_media_types, media_type) == 0;
+  return !std::ranges::contains(settings.ignored_media_types, media_type);
 }
 
 Endpoints Endpoints::from(const policy::Snapshot& snapshot) {

@@ -16,7 +16,7 @@ bool is_trouble(Code code) {
   constexpr Code kTrouble[] = {Code::kUnavailable, Code::kOverloaded,     Code::kDeadlineExceeded,
                                Code::kClosed,      Code::kOutcomeUnknown, Code::kProtocol,
                                Code::kIo};
-  return std::ranges::find(kTrouble, code) != std::end(kTrouble);
+  return std::ranges::contains(kTrouble, code);
 }
 
 /// The images for Uber Kraken share no slots for their blobs.
@@ -116,7 +116,8 @@ net::Task<Duration> Lane::failed(const std::string& task, const Value& value, co
 
 /// Those that were on their way together fail together, which counts once.
 Duration Lane::backed_off() {
-  if (until_ <= monotonic_now()) until_ = monotonic_now() + Backoff{options_.backoff_min, options_.backoff_max}.delay(++failures_);
+  if (until_ <= monotonic_now())
+    until_ = monotonic_now() + Backoff{options_.backoff_min, options_.backoff_max}.delay(++failures_);
   return until_ - monotonic_now();
 }
 

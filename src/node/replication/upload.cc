@@ -19,7 +19,7 @@ constexpr std::size_t kBrokenMax = 1000;
 bool is_refusal(const Error& error) {
   constexpr Code kRefusals[] = {Code::kNotFound, Code::kDenied, Code::kUnsupported, Code::kInvalidArgument,
                                 Code::kTooLarge};
-  return std::ranges::count(kRefusals, error.code) > 0;
+  return std::ranges::contains(kRefusals, error.code);
 }
 
 }  // namespace

@@ -138,7 +138,7 @@ net::Task<> reject_logins(Context& context, std::string subject) {
 net::Task<Applied> disable(Context& context, const RequestHead& head, api::Teams::Subject request) {
   KR_CO_CHECK(require_authentication(context));
   KR_CO_TRY(const Names subjects, co_await subjects_of(context, std::move(request)));
-  if (std::ranges::count(subjects, head.subject.name) > 0)
+  if (std::ranges::contains(subjects, head.subject.name))
     co_return fail(Code::kConflict, "you cannot disable yourself");
   for (const std::string& subject : subjects) KR_CO_CHECK(co_await reject_logins(context, subject));
   co_return co_await await_nodes(context, std::string(metadata::kDisabledSubjects.prefix), {.subjects = subjects});
@@ -153,7 +153,7 @@ net::Task<Applied> enable(Context& context, api::Teams::Subject request) {
   Applied applied;
   KR_CO_TRY(const auto rows, co_await context.metadata.settings().list(kind.prefix));
   for (const metadata::Setting& row : rows)
-    if (std::ranges::count(named, kind.rest_of(row.name)) > 0) applied.subjects.push_back(kind.rest_of(row.name));
+    if (std::ranges::contains(named, kind.rest_of(row.name))) applied.subjects.push_back(kind.rest_of(row.name));
   if (applied.subjects.empty()) {
     KR_CO_TRY(applied.subjects, co_await subjects_of(context, request));
     applied.warning = applied.subjects.front() + " was not disabled";

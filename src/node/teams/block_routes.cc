@@ -57,7 +57,7 @@ net::Task<Applied> block(Context& context, const RequestHead& head, api::Teams::
           children.error().within(row.digest + " is blocked, but could not be checked for platforms"));
     if (!children && i == 0) applied.warning = children.error().detail + "; if it is an index, block its platforms too";
     for (const Digest& child : children.value_or(std::vector<Digest>()))
-      if (std::ranges::count(covered, child) == 0) covered.push_back(child);
+      if (!std::ranges::contains(covered, child)) covered.push_back(child);
   }
   co_return co_await await_nodes(context, prefix, std::move(applied));
 }

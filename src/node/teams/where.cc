@@ -42,14 +42,14 @@ net::Task<Holding> holding_of(metadata::Client& metadata, Repository repository,
     KR_CO_TRY(const auto names, co_await metadata.manifests.get_names(repository, manifest));
     found.more_tags |= std::max(names.tags.size(), names.indexes.size()) >= kNeedsShown;
     for (const TagName& tag : names.tags) found.tags.push_back(prefix + tag.str());
-    manifests.insert(manifests.end(), names.indexes.begin(), names.indexes.end());
+    manifests.append_range(names.indexes);
   }
   co_return found;
 }
 
 /// A manifest references itself, and only an index references another.
 net::Task<bool> is_layer_of(metadata::Client& metadata, Digest digest, std::vector<metadata::state::RefName> refs) {
-  if (refs.empty() || std::ranges::count(refs, digest, &metadata::state::RefName::manifest) > 0) co_return false;
+  if (refs.empty() || std::ranges::contains(refs, digest, &metadata::state::RefName::manifest)) co_return false;
   KR_CO_TRY(const auto user, co_await metadata.manifests.get(refs.front().repository, refs.front().manifest));
   co_return user.row && !Manifest::is_index_type(user.row->media_type);
 }
@@ -152,7 +152,7 @@ class Search {
     KR_CO_TRY(const auto parts, co_await metadata::known_parts_of(metadata_, std::move(home), digest_));
     for (const auto& part : parts.manifests)
       if (part.digest != digest_) manifests_.push_back(part.digest);
-    manifests_.insert(manifests_.end(), parts.absent.begin(), parts.absent.end());
+    manifests_.append_range(parts.absent);
     cached_ = manifests_;
     cached_.resize(std::min(cached_.size(), kAskedMax));
     co_return Result<>();

@@ -48,7 +48,7 @@ std::vector<PeerInfo> peers_for_ours(Handout handout, std::vector<PeerInfo> hold
   if (is_near && handout.asker_age < kHolderTurn && std::ranges::any_of(holders, is_near))
     std::erase_if(holders, std::not_fn(is_near));
   choose_holders(holders, handout);
-  holders.insert(holders.end(), handout.peers.begin(), handout.peers.end());
+  holders.append_range(handout.peers);
   return holders;
 }
 

@@ -92,7 +92,7 @@ health::AgentCounts Inventory::counts() const {
     std::erase_if(all, [&](const FleetAgent& agent) {
       return agent.state == health::agent_state::kStopped && agent.version.empty() && agent.heard_s < reviewed_s;
     });
-    all.insert(all.end(), namesakes_.begin(), namesakes_.end());
+    all.append_range(namesakes_);
   }
   health::AgentCounts counts;
   for (const FleetAgent& agent : health::settle(std::move(all)))
@@ -115,7 +115,7 @@ net::Task<> Inventory::review() {
   std::set<std::string> held, kept;
   for (const FleetAgent& agent : own) held.insert(agent.title());
   std::vector<FleetAgent> all = health::records_of(others.values), namesakes;
-  all.insert(all.end(), own.begin(), own.end());
+  all.append_range(own);
   for (FleetAgent& agent : health::settle(std::move(all))) {
     if (agent.node == deps_.nodes.self()) kept.insert(agent.title());
     if (!held.contains(agent.title())) namesakes.push_back(std::move(agent));

@@ -74,7 +74,7 @@ net::Task<CacheExpiry::Layers> CacheExpiry::layers_of(Use use) const {
   }
   if (!has_lost) co_return has_any ? Layers::kUsable : Layers::kNone;
   const auto is_own = [&](const state::RefName& ref) {
-    return std::ranges::count(parts.manifests, ref.manifest, &metadata::ImageParts::Part::digest) > 0;
+    return std::ranges::contains(parts.manifests, ref.manifest, &metadata::ImageParts::Part::digest);
   };
   for (const Digest& digest : held) {
     KR_CO_TRY(const auto needs, co_await metadata_.blobs.get_needs(digest));

@@ -127,7 +127,7 @@ net::Task<void> Retention::execute(jobs::Run& run, ShardId shard, bool is_schedu
               "run` to delete them\"",
               held.repository, held.going, held.tags);
   std::erase_if(found.going, [&](const Going& going) {
-    return going.tag && std::ranges::count(found.held, going.repository, &RetentionPlan::Held::repository) > 0;
+    return going.tag && std::ranges::contains(found.held, going.repository, &RetentionPlan::Held::repository);
   });
   for (std::span<const Going> left = found.going; !left.empty();) {
     KR_CO_CHECK(co_await throttle_.end_step(step));

@@ -73,7 +73,7 @@ net::Task<std::optional<Untagged>> find_untagged(metadata::Client& metadata, Rep
     for (const auto& one : page) (one.is_attached ? attached : open).push_back(one.manifest);
   }
   const std::size_t roots = open.size();
-  if (roots > 0) open.insert(open.end(), attached.begin(), attached.end());
+  if (roots > 0) open.append_range(attached);
 
   Untagged going;
   std::map<Digest, std::vector<Digest>> waiting;  // by the subject that keeps them so far

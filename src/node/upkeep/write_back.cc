@@ -87,7 +87,7 @@ std::map<std::string, std::string> WriteBack::failing() const {
 
 Result<> WriteBack::told(const backend::Place& place, Result<> result) {
   constexpr Code kNoFailure[] = {Code::kPending, Code::kOverloaded, Code::kCancelled};
-  const bool is_failure = !result && std::ranges::find(kNoFailure, result.error().code) == std::end(kNoFailure);
+  const bool is_failure = !result && !std::ranges::contains(kNoFailure, result.error().code);
   if (!result && !is_failure) return result;
   const std::scoped_lock lock(mutex_);
   const auto known = failures_.find(place.name);

@@ -49,7 +49,7 @@ void Swarm::hurry(MonotonicTime now, std::uint32_t piece) {
     if (other.origin && choice_.leaves_to_another(now, options_, silence_.usual_service(), piece, other.run)) continue;
     if (other.is_far && !importable(now, other).test(piece)) continue;
     const bool sends_in_vain = other.payload_since && !other.receiving;
-    if (sends_in_vain || std::ranges::find(other.owed, piece) != other.owed.end()) continue;
+    if (sends_in_vain || std::ranges::contains(other.owed, piece)) continue;
     if (!best || other.last_payload_began > connections_[*best].last_payload_began) best = at;
   }
   if (!best) return;

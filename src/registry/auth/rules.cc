@@ -194,9 +194,8 @@ bool Rules::is_stranger(std::string_view subject) const {
 }
 
 bool Rules::applies(const config::AccessRule& rule, std::string_view subject) const {
-  return std::ranges::any_of(grantees_of(subject), [&](const Grantee* one) {
-    return std::ranges::find(rule.to, one->name, escape_name) != rule.to.end();
-  });
+  return std::ranges::any_of(
+      grantees_of(subject), [&](const Grantee* one) { return std::ranges::contains(rule.to, one->name, escape_name); });
 }
 
 }  // namespace kraken::access

@@ -18,7 +18,7 @@ using Segments = std::span<const std::string>;
 std::string joined(Segments segments) { return fmt::to_string(fmt::join(segments, "/")); }
 
 bool is_one_of(std::string_view text, std::initializer_list<std::string_view> words) {
-  return std::ranges::count(words, text) > 0;
+  return std::ranges::contains(words, text);
 }
 
 Request unsupported() {

@@ -174,7 +174,7 @@ class View {
 http::PathParser parser_for(std::initializer_list<Request::Kind> wanted) {
   return [kinds = std::vector(wanted)](std::string_view path) -> std::optional<std::vector<std::string>> {
     const auto request = parse_request(path);
-    if (!request || std::ranges::count(kinds, request->kind) == 0) return std::nullopt;
+    if (!request || !std::ranges::contains(kinds, request->kind)) return std::nullopt;
     return std::vector{request->repository.str()};
   };
 }

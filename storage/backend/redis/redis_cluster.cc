@@ -31,7 +31,7 @@ std::string_view first_word(std::string_view text) { return text.substr(0, text.
 /// What goes by, though not at once.
 bool is_passing(std::string_view word) {
   constexpr std::string_view kPassing[] = {"TRYAGAIN", "CLUSTERDOWN", "LOADING", "MASTERDOWN", "BUSY", "READONLY"};
-  return std::ranges::find(kPassing, word) != std::end(kPassing);
+  return std::ranges::contains(kPassing, word);
 }
 
 std::unexpected<Error> refused(const net::HostPort& node, std::string_view text) {

@@ -57,7 +57,7 @@ bool may_refuse_object(int status, std::string_view key) {
   constexpr int kOtherMeanings[] = {401, 404, 407, 408, 410, 416, 425, 429};
   const std::string kind = KeyParts(key).kind;
   if (kind != "manifests" && kind != "blobs") return kind == "tags" && status == 403;
-  return status / 100 == 4 && std::ranges::count(kOtherMeanings, status) == 0;
+  return status / 100 == 4 && !std::ranges::contains(kOtherMeanings, status);
 }
 
 Error withheld(std::string reason) { return {Code::kDenied, std::move(reason), Refused::kObject, 0, Blame::kPolicy}; }

@@ -78,7 +78,7 @@ http::Headers accepting_manifests() {
 
 bool refuses_head(int status) {
   constexpr int kSameForGet[] = {401, 407, 408, 429};
-  return status == 501 || (status / 100 == 4 && std::ranges::count(kSameForGet, status) == 0);
+  return status == 501 || (status / 100 == 4 && !std::ranges::contains(kSameForGet, status));
 }
 
 void replace_head(http::ClientRequest& request) {

@@ -9,8 +9,8 @@
 #include "src/base/json_fields.h"
 #include "src/base/time_text.h"
 #include "src/net/file_pool.h"
-#include "storage/backend/s3/s3_xml.h"
 #include "storage/backend/http_service.h"
+#include "storage/backend/s3/s3_xml.h"
 #include "storage/backend/secret_file.h"
 
 namespace kraken::backend {
@@ -91,7 +91,7 @@ Result<Who> container(const Variables& variables) {
   auto server = http::parse_url(path.empty() ? whole : kContainerServer + path);
   if (!server) return fail(Code::kInvalidArgument, "AWS_CONTAINER_CREDENTIALS_FULL_URI is not a valid URL");
   const std::string host = config::plain_host(server->host);
-  const bool is_near = config::is_loopback(host) || std::ranges::find(kPlainServers, host) != std::end(kPlainServers);
+  const bool is_near = config::is_loopback(host) || std::ranges::contains(kPlainServers, host);
   if (server->scheme != "https" && !is_near)
     return fail(Code::kInvalidArgument, "AWS_CONTAINER_CREDENTIALS_FULL_URI points to {} without TLS; use https", host);
   return S3Container{.server = *std::move(server),

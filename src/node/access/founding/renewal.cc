@@ -57,8 +57,7 @@ std::vector<std::string> Renewal::names(const config::HostIdentity& host) const 
     given.push_back(parts ? parts->host : name);
   }
   // Then the configuration does not say at which addresses clients arrive.
-  if (config::is_every_address(bound_host_) || !config::is_address(member_host_))
-    given.insert(given.end(), host.addresses.begin(), host.addresses.end());
+  if (config::is_every_address(bound_host_) || !config::is_address(member_host_)) given.append_range(host.addresses);
 
   std::set<std::string> usable;
   for (const std::string& text : given) {

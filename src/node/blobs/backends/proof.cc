@@ -70,7 +70,7 @@ net::Task<std::uint64_t> prove(const backend::Place& place, metadata::Client& me
   KR_CO_TRY(const bool is_purged, co_await is_being_purged(place, metadata, digest));
   if (is_purged) co_return none;
   KR_CO_TRY(const auto needs, co_await metadata.blobs.get_needs(digest));
-  if (std::ranges::count(needs.gone, repository) > 0) co_return none;
+  if (std::ranges::contains(needs.gone, repository)) co_return none;
   if (place.is_written && metadata.members_only()) {
     KR_CO_TRY(const bool belongs, co_await belongs_to(place, metadata, std::move(repository), digest));
     if (!belongs) co_return none;

@@ -7,7 +7,7 @@ namespace kraken::blobs {
 bool is_failure_of_node(const Error& error) {
   constexpr Code kAnswers[] = {Code::kNotFound,        Code::kPending,  Code::kCancelled,          Code::kConflict,
                                Code::kInvalidArgument, Code::kTooLarge, Code::kRangeNotSatisfiable};
-  return error.blame == Blame::kNode && std::ranges::find(kAnswers, error.code) == std::end(kAnswers);
+  return error.blame == Blame::kNode && !std::ranges::contains(kAnswers, error.code);
 }
 
 void Outsiders::add(const std::string& backend, const std::string& label) {
@@ -21,7 +21,7 @@ void Outsiders::put_last(const std::string& backend, std::vector<std::string>& l
   std::erase_if(until_, [now](const auto& entry) { return entry.second <= now; });
   std::vector<std::string> first, last;
   for (std::string& label : labels) (until_.contains({backend, label}) ? last : first).push_back(std::move(label));
-  first.insert(first.end(), last.begin(), last.end());
+  first.append_range(last);
   labels = std::move(first);
 }
 

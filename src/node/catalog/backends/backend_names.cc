@@ -112,7 +112,7 @@ class Walk {
       Open& open = open_.at(keys[i]);
       open.names_after.reset();
       if (open.folder == keys[i] && !open.folder.empty()) {
-        open.is_repository = !place_.layout.has_links() || std::ranges::count(*answers[i], "_manifests") > 0;
+        open.is_repository = !place_.layout.has_links() || std::ranges::contains(*answers[i], "_manifests");
       }
       add(open.folder, *answers[i]);
     }
@@ -122,7 +122,7 @@ class Walk {
   /// Repositories without a tag are not listed, unless `first_tag_` is empty.
   net::Task<void> add_tagged(std::vector<std::string> candidates) {
     if (!first_tag_) {
-      found_.insert(found_.end(), candidates.begin(), candidates.end());
+      found_.append_range(candidates);
       co_return Result<>();
     }
     std::vector<net::Task<std::vector<std::string>>> questions;

@@ -98,7 +98,7 @@ void Applier::on(const Collect& command) {
   if (!next) {
     if (out_.blob) return watch(std::nullopt);
     for (const std::string& backend : backends)
-      if (std::ranges::find(command.purge, backend) != command.purge.end()) plan_purge(command.digest, backend);
+      if (std::ranges::contains(command.purge, backend)) plan_purge(command.digest, backend);
     return;
   }
   task->revision = at_.index;

@@ -61,7 +61,7 @@ void Applier::trim_pulls(const RecordPulls& command, PullRecordRow& record) {
 
 void Applier::on(const RecordPulls& command) {
   if (std::max(command.hosts.size(), command.images.size()) > kPulledMax) return malformed("too many pulls");
-  if (std::ranges::count(command.hosts, std::string(), &HostPull::host) > 0) return malformed("no host");
+  if (std::ranges::contains(command.hosts, std::string(), &HostPull::host)) return malformed("no host");
   for (const ImagePull& pull : command.images) record_last_pull(pull);
   const PullRecordRow before = get(kPullRecord).value_or(PullRecordRow());
   PullRecordRow record = before;

@@ -55,8 +55,7 @@ void Applier::record_admission(const PutManifest& command, std::uint64_t bytes) 
 void Applier::on(const EndAllowance& command) {
   if (!get(kAllowances, {command.repository})) return;
   update_count(kAllowances, {command.repository}, [&](AllowanceRow& row) {
-    std::erase_if(row.parts,
-                  [&](const OpenPart& part) { return std::ranges::count(command.parts, part.manifest) > 0; });
+    std::erase_if(row.parts, [&](const OpenPart& part) { return std::ranges::contains(command.parts, part.manifest); });
   });
 }
 

@@ -15,7 +15,7 @@ consteval bool are_tables_valid() {
   for_each_table([&](const auto& table) {
     const std::pair place(table.kFamily, table.kKind);
     // Kind 00 belongs to consensus/group.
-    is_valid = is_valid && table.kKind != 0 && std::ranges::count(places, place) == 0;
+    is_valid = is_valid && table.kKind != 0 && !std::ranges::contains(places, place);
     places.push_back(place);
   });
   return is_valid;

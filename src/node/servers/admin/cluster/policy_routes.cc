@@ -20,7 +20,7 @@ constexpr int kApplyAttemptsMax = 20;  // each failure is another writer's succe
 bool is_backend(const config::NodeConfig& config, const std::string& host) {
   const auto stands_for_it = [&host](const config::Backend& entry) {
     const auto* const upstream = std::get_if<config::RegistryBackend>(&entry.settings);
-    return upstream != nullptr && std::ranges::count(upstream->hosts(), host) > 0;
+    return upstream != nullptr && std::ranges::contains(upstream->hosts(), host);
   };
   return std::ranges::any_of(config.backends, stands_for_it) ||
          std::ranges::any_of(config.origin.backends, stands_for_it) ||

@@ -195,7 +195,8 @@ net::Task<Saved> change_group(bool enters, SharedRights deps, const RequestHead&
 // ---- rules
 
 /// Compared with what stood there, so that of two changes of one rule at the same moment none is lost.
-net::Task<void> change_rule(SharedRights deps, std::string name, std::function<Result<>(std::vector<std::string>&)> change) {
+net::Task<void> change_rule(SharedRights deps, std::string name,
+                            std::function<Result<>(std::vector<std::string>&)> change) {
   return policy::edit_row(deps->metadata->settings(), std::move(name),
                           [change](std::optional<std::string>& text) -> Result<> {
                             std::vector<std::string> may = policy::may_of(text.value_or(""));
@@ -206,7 +207,7 @@ net::Task<void> change_rule(SharedRights deps, std::string name, std::function<R
 }
 
 void take_out(std::vector<std::string>& from, const std::vector<std::string>& what) {
-  std::erase_if(from, [&](const std::string& one) { return std::ranges::find(what, one) != what.end(); });
+  std::erase_if(from, [&](const std::string& one) { return std::ranges::contains(what, one); });
 }
 
 net::Task<Saved> grant(SharedRights deps, const RequestHead& head, Permissions::Rule request) {
@@ -217,7 +218,7 @@ net::Task<Saved> grant(SharedRights deps, const RequestHead& head, Permissions::
   KR_CO_CHECK(co_await deps->gate->store_first_rules(deps->metadata->settings()));
   const auto change = [&rule](std::vector<std::string>& may) -> Result<> {
     take_out(may, rule.may);
-    may.insert(may.end(), rule.may.begin(), rule.may.end());
+    may.append_range(rule.may);
     return {};
   };
   KR_CO_CHECK(co_await change_rule(deps, name, change));
@@ -300,7 +301,7 @@ net::Task<api::Directory> list_directory(SharedRights deps, const RequestHead& h
     if (may(head, http::Verb::kAdmin, rule.repositories.front()) || sees_all)
       all.rules.push_back({rule.to.front(), rule.repositories.front(), rule.may, source.str()});
   };
-  if (std::ranges::count(*snapshot->rights(), std::string(metadata::kOnlyRules.prefix), &metadata::Setting::name) == 0)
+  if (!std::ranges::contains(*snapshot->rights(), std::string(metadata::kOnlyRules.prefix), &metadata::Setting::name))
     for (const config::AccessRule& rule : deps->gate->first_rules()) add_rule(rule, {});
   const bool with_files = head.query("files") == "true";
   for (const policy::EntryPtr& entry : snapshot->all<config::AccessRule>())
@@ -320,7 +321,8 @@ net::Task<api::Directory> list_directory(SharedRights deps, const RequestHead& h
   co_return all;
 }
 
-net::Task<api::Explanation> explain_permission(SharedRights deps, const RequestHead& head, Permissions::Question request) {
+net::Task<api::Explanation> explain_permission(SharedRights deps, const RequestHead& head,
+                                               Permissions::Question request) {
   const auto verb = access::verb_of(request.verb);
   if (!verb)
     co_return fail(Code::kInvalidArgument,
