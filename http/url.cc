@@ -38,7 +38,9 @@ std::string tolerated(std::string_view text) {
 }
 
 std::string encoded_text(urls::pct_string_view part) { return {part.data(), part.size()}; }
-std::string query_of(const urls::url_view& url) { return url.has_query() ? "?" + encoded_text(url.encoded_query()) : ""; }
+std::string query_of(const urls::url_view& url) {
+  return url.has_query() ? "?" + encoded_text(url.encoded_query()) : "";
+}
 
 /// Go leaves these unescaped in a segment of a path.
 constexpr auto kSegmentChars = urls::unreserved_chars + urls::grammar::lut_chars("$&+=:@");

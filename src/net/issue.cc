@@ -186,7 +186,8 @@ Result<Issued> issue(const TlsFiles& authority, const CertificateRequest& reques
                                  {NID_subject_alt_name, names}}};
   KR_TRY(const Key key, request.key.empty() ? new_key() : Result<Key>(openssl::read_key(request.key, {})));
   if (!key) return fail(Code::kInvalidArgument, "cannot read the private key of {}: {}", request.label, reason());
-  KR_TRY(const Certificate certificate, sign_certificate(body, key.get(), signer.certificate.get(), signer.key.get(), now));
+  KR_TRY(const Certificate certificate,
+         sign_certificate(body, key.get(), signer.certificate.get(), signer.key.get(), now));
   return written(certificate.get(), key.get(), {});
 }
 
@@ -205,7 +206,8 @@ Result<Issued> make_agents_authority(const TlsFiles& authority, Duration lifetim
                      {NID_authority_key_identifier, "keyid:always"},
                      {NID_subject_alt_name, fmt::format("URI:{}{}", signer.identity, openssl::kAgentsAuthority)}}};
   KR_TRY(const Key key, new_key());
-  KR_TRY(const Certificate certificate, sign_certificate(body, key.get(), signer.certificate.get(), signer.key.get(), now));
+  KR_TRY(const Certificate certificate,
+         sign_certificate(body, key.get(), signer.certificate.get(), signer.key.get(), now));
   return written(certificate.get(), key.get(), {});
 }
 

@@ -17,7 +17,7 @@ constexpr std::uint64_t kWarmBytes = 4 << 20;     // asked of the page cache at 
 constexpr std::uint64_t kColdBytes = 1 << 20;     // read from the disk in one job
 constexpr Duration kStreamPoolPause = std::chrono::milliseconds(10);
 constexpr int kStreamPoolRefusalsMax = 3000;  // 30 s
-constexpr char kHandshake = 0x16;       // the type of the first record (RFC 8446 §5.1)
+constexpr char kHandshake = 0x16;             // the type of the first record (RFC 8446 §5.1)
 
 Error closed() { return Error{Code::kClosed, "TLS: the connection is closed"}; }
 
@@ -48,7 +48,8 @@ Task<std::uint64_t> warm(FilePool& pool, int fd, std::uint64_t offset, std::uint
     const auto ran = co_await pool.run(job, Lane::kRead);
     if (ran) co_return until;
     // Giving up would cut off an answer that has begun.
-    if (ran.error().code != Code::kOverloaded || refusals == kStreamPoolRefusalsMax) co_return std::unexpected(ran.error());
+    if (ran.error().code != Code::kOverloaded || refusals == kStreamPoolRefusalsMax)
+      co_return std::unexpected(ran.error());
     KR_CO_CHECK(co_await sleep_for(kStreamPoolPause));
   }
 }

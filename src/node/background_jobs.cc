@@ -42,26 +42,26 @@ Result<> BackgroundJobs::open() {
   // Scopes stop in the reverse order of their creation, so pulls are noted until the jobs have ended.
   pull_notes = std::make_unique<upkeep::PullNotes>(note_options, *metadata_.client, workers_, *runtime_.jobs_loop);
   pull_record = std::make_unique<upkeep::PullRecord>(upkeep::PullRecord::Options(), *metadata_.client, workers_,
-                                                    *runtime_.jobs_loop);
+                                                     *runtime_.jobs_loop);
   runner = std::make_unique<jobs::Runner>(runtime_.label, *metadata_.client, workers_, runtime_.jobs_loop->executor());
   scheduler = std::make_unique<jobs::Scheduler>(*runner, *metadata_.client, led_shards, workers_);
   upkeep::CacheExpiry::Options expiry{.period = config_.gc.cache_expiry,
-                                     .is_disabled = config_.gc.cache_expiry_disabled || config_.gc.disabled,
-                                     .pulls_lag = note_options.day + 2 * note_options.write_interval};
+                                      .is_disabled = config_.gc.cache_expiry_disabled || config_.gc.disabled,
+                                      .pulls_lag = note_options.day + 2 * note_options.write_interval};
   expiry.has_retention = [rules](const Repository& repository) { return rules()->looks_at_tags(repository); };
   expiry.can_fetch = std::bind_front(&catalog::BackendImporter::can_fetch, storage_.catalog->importer());
   expiry.has_upstream = [this] { return blobs::has_upstream(*external_.backends); };
   cache_expiry = std::make_unique<upkeep::CacheExpiry>(std::move(expiry), *storage_.catalog);
   leftovers = std::make_unique<upkeep::Leftovers>(*metadata_.client, external_.backends.get(), config_.gc.history);
-  retention =
-      std::make_unique<upkeep::Retention>(rules, *storage_.catalog, cache_expiry.get(), std::bind_front(catch_up, &live),
-                                         [this] { return storage_.blobs->disk.push_load(); });
+  retention = std::make_unique<upkeep::Retention>(rules, *storage_.catalog, cache_expiry.get(),
+                                                  std::bind_front(catch_up, &live),
+                                                  [this] { return storage_.blobs->disk.push_load(); });
   executor = std::make_unique<upkeep::Executor>(
       upkeep::Options{.collects = !config_.gc.disabled,
-                     .on_failure = std::bind_front(&BackgroundJobs::task_failed, this)},
+                      .on_failure = std::bind_front(&BackgroundJobs::task_failed, this)},
       *metadata_.client, *storage_.blobs, led_shards, workers_, *runtime_.jobs_loop);
-  purge =
-      std::make_unique<upkeep::Purge>(upkeep::WriteBack::Options{}.late_max, *metadata_.client, external_.backends.get());
+  purge = std::make_unique<upkeep::Purge>(upkeep::WriteBack::Options{}.late_max, *metadata_.client,
+                                          external_.backends.get());
   purge->add_to(*executor);
   const auto write_blob = [this](Digest digest, std::string backend) {
     return write_back_blob(digest, std::move(backend));
@@ -69,8 +69,8 @@ Result<> BackgroundJobs::open() {
   versions = std::make_unique<catalog::BackendVersions>(*external_.backends, *storage_.catalog);
   write_back = std::make_unique<upkeep::WriteBack>(
       upkeep::WriteBack::Options{.read = storage_.manifest_reader(),
-                                .write_version = std::bind_front(&catalog::BackendVersions::write, versions.get()),
-                                .has_led = std::bind_front(&jobs::Leadership::has_led, &led_shards)},
+                                 .write_version = std::bind_front(&catalog::BackendVersions::write, versions.get()),
+                                 .has_led = std::bind_front(&jobs::Leadership::has_led, &led_shards)},
       *storage_.catalog, write_blob, *external_.backends);
   write_back->add_to(*executor);
   backend_repair = std::make_unique<upkeep::BackendRepair>(*storage_.catalog, *external_.backends);
@@ -79,14 +79,15 @@ Result<> BackgroundJobs::open() {
   comparison = std::make_unique<replication::Comparison>(replication_, content, *runtime_.jobs_loop);
   const auto own = [this] { return sender(); };
   notifier = std::make_unique<replication::Notifier>(replication::Notifier::Options{.sender = own}, storage_.endpoints,
-                                                 *metadata_.client, *external_.client, led_shards, workers_,
-                                                 *runtime_.jobs_loop);
-  pull_events = std::make_unique<replication::PullEvents>(replication::PullEvents::Options{.sender = own}, storage_.endpoints,
-                                                      *external_.client, workers_, *runtime_.jobs_loop);
-  pulls =
-      std::make_unique<replication::Pulls>(replication::Pulls::Deps{*pull_notes, *pull_record, *pull_events, *metadata_.client,
-                                                            runtime_.gate.get(), config_.gc.scanners},
-                                       workers_, *runtime_.jobs_loop);
+                                                     *metadata_.client, *external_.client, led_shards, workers_,
+                                                     *runtime_.jobs_loop);
+  pull_events =
+      std::make_unique<replication::PullEvents>(replication::PullEvents::Options{.sender = own}, storage_.endpoints,
+                                                *external_.client, workers_, *runtime_.jobs_loop);
+  pulls = std::make_unique<replication::Pulls>(
+      replication::Pulls::Deps{*pull_notes, *pull_record, *pull_events, *metadata_.client, runtime_.gate.get(),
+                               config_.gc.scanners},
+      workers_, *runtime_.jobs_loop);
   make_repair();
   make_backup();
   add_schedules();

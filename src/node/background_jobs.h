@@ -8,6 +8,7 @@
 #include "src/node/blobs/upkeep/evictor.h"
 #include "src/node/blobs/upkeep/hash_scrubber.h"
 #include "src/node/catalog/backends/backend_versions.h"
+#include "src/node/jobs/scheduler.h"
 #include "src/node/replication/comparison.h"
 #include "src/node/replication/notifier.h"
 #include "src/node/replication/pulls.h"
@@ -20,7 +21,6 @@
 #include "src/node/upkeep/repair.h"
 #include "src/node/upkeep/retention.h"
 #include "src/node/upkeep/write_back.h"
-#include "src/node/jobs/scheduler.h"
 
 namespace kraken::node {
 

@@ -208,7 +208,7 @@ health::Condition Health::condition() const {
 }
 
 health::StatusDeps Health::status_deps(const Swarm& swarm, const peers::Agents& fleet,
-                                      const http::ClientOutcomes& clients) {
+                                       const http::ClientOutcomes& clients) {
   return {.self = runtime_.label,
           .zone = config_.node.zone,
           .incarnation = metadata_.incarnation,

@@ -57,7 +57,8 @@ namespace {
 
 http::Answer write_error(const http::Operation& operation, const Error& error) {
   if (operation.route.api == http::Api::kOci) return registry::error_answer(operation, error);
-  return operation.route.api == http::Api::kAdministration ? admin::spoken_error(operation, error) : http::plain_error(operation, error);
+  return operation.route.api == http::Api::kAdministration ? admin::spoken_error(operation, error)
+                                                           : http::plain_error(operation, error);
 }
 
 Result<> readiness(const Health& health) {
@@ -69,21 +70,28 @@ Result<> readiness(const Health& health) {
 /// The registry's banner, which links to the console, shares its path with `root`.
 bool is_console_page(const http::Route& route) {
   const auto& pages = api::kConsole;
-  return std::ranges::count(std::array{pages.index.path, pages.directory.path, pages.file.path, pages.root.path, pages.swarm.path}, route.path) > 0;
+  return std::ranges::count(
+             std::array{pages.index.path, pages.directory.path, pages.file.path, pages.root.path, pages.swarm.path},
+             route.path) > 0;
 }
 
 /// Agents reach nodes by any name that their configuration has. A page can add their header, but cannot make its
 /// browser omit Accept-Encoding.
-bool is_from_agent(const http::Headers& headers) { return headers.has(http::kTimeoutHeader) && !headers.has("Accept-Encoding"); }
+bool is_from_agent(const http::Headers& headers) {
+  return headers.has(http::kTimeoutHeader) && !headers.has("Accept-Encoding");
+}
 
 /// A pushed image under an upstream's name may be private.
-net::Task<bool> is_public_upstream(const backend::Backends* backends, const upkeep::MisplacedTags* misplaced, Repository repository) {
+net::Task<bool> is_public_upstream(const backend::Backends* backends, const upkeep::MisplacedTags* misplaced,
+                                   Repository repository) {
   if (!backends->is_public(repository)) co_return false;
   KR_CO_TRY(const bool has_pushed, co_await misplaced->are_in(std::move(repository)));
   co_return !has_pushed;
 }
 
-net::Task<http::Refusal> refuse_other_cluster(http::Operation&) { co_return http::Answer{421, {}, "this node belongs to another cluster\n"}; }
+net::Task<http::Refusal> refuse_other_cluster(http::Operation&) {
+  co_return http::Answer{421, {}, "this node belongs to another cluster\n"};
+}
 
 net::Task<http::Refusal> refuse_as_removed(http::Operation&) {
   co_return fail(Code::kUnavailable, "this node is not in the cluster's ring; use another one");
@@ -132,8 +140,8 @@ Result<> Servers::open() {
       .runner = *jobs_.runner,
       .workers = runtime_.workers,
       .check_public = std::bind_front(&teams::PullSecrets::check_public, &metadata_.teams->pull_secrets)});
-  pause_relay_ =
-      std::make_unique<peers::PauseRelay>(external_.backends->pauses(), metadata_.nodes, runtime_.loops->at(0).executor());
+  pause_relay_ = std::make_unique<peers::PauseRelay>(external_.backends->pauses(), metadata_.nodes,
+                                                     runtime_.loops->at(0).executor());
   status_ = health_.status_deps(swarm_, agents_, outcomes_);
   teams_ = std::make_unique<teams::Context>(
       *metadata_.teams, metadata_.nodes, agents_, *storage_.blobs, storage_.manifest_reader(), *storage_.catalog,
@@ -215,7 +223,7 @@ std::string Servers::install_command() const {
   if (!installer()) return {};
   const std::string host = membership_.own_host();
   return proxy::fetch_command(config_, config::is_every_address(host) ? runtime_.own_address->told().text : host,
-                       *runtime_.certificates);
+                              *runtime_.certificates);
 }
 
 http::Rules Servers::rules(http::Ports ports) {
@@ -229,7 +237,9 @@ http::Rules Servers::rules(http::Ports ports) {
     const std::string own = expected.empty() ? "" : metadata_.cluster_id();
     return !own.empty() && own != expected;
   };
-  const auto goes_by_address = [this](const http::Operation& operation) { return !runtime_.gate && !is_from_agent(operation.headers); };
+  const auto goes_by_address = [this](const http::Operation& operation) {
+    return !runtime_.gate && !is_from_agent(operation.headers);
+  };
   teams::Service& teams = *metadata_.teams;
 
   // A request passes the rules in this order.
@@ -260,28 +270,48 @@ void Servers::add_admin_routes(http::Router& router) {
   health::add_process_routes(router, std::move(health));
   router.add(api::kProbes.servingz, [this](http::Exchange& exchange) {
     const std::string why = health_.not_serving();
-    return exchange.reply(why.empty() ? 200 : 503, {{"Content-Type", "text/plain; charset=utf-8"}}, (why.empty() ? "OK" : why) + "\n");
+    return exchange.reply(why.empty() ? 200 : 503, {{"Content-Type", "text/plain; charset=utf-8"}},
+                          (why.empty() ? "OK" : why) + "\n");
   });
   admin::add_ring_routes(router, status_);
-  admin::add_repair_routes(router, {.repair = jobs_.repair.get(), .scrubber = jobs_.scrubber.get(), .cluster = &status_, .shards = metadata_.shards.count(), .runner = jobs_.runner.get()});
-  console::add_routes(router, {.status = status_,
-                               .images = {storage_.catalog.get(), storage_.content.get(), storage_.registry_catalog.get()},
-                               .rates = &rates_,
-                               .registry_port = config_.proxy.port,
-                               .administers_any = [this](const http::RequestHead& head) { return runtime_.gate && runtime_.gate->administers_any(head); }});
+  admin::add_repair_routes(router, {.repair = jobs_.repair.get(),
+                                    .scrubber = jobs_.scrubber.get(),
+                                    .cluster = &status_,
+                                    .shards = metadata_.shards.count(),
+                                    .runner = jobs_.runner.get()});
+  console::add_routes(router,
+                      {.status = status_,
+                       .images = {storage_.catalog.get(), storage_.content.get(), storage_.registry_catalog.get()},
+                       .rates = &rates_,
+                       .registry_port = config_.proxy.port,
+                       .administers_any = [this](const http::RequestHead& head) {
+                         return runtime_.gate && runtime_.gate->administers_any(head);
+                       }});
   health::add_status_routes(router, status_);
-  admin::TaskDeps tasks{.metadata = metadata_.client.get(), .repair = jobs_.backend_repair.get(), .runner = jobs_.runner.get()};
+  admin::TaskDeps tasks{
+      .metadata = metadata_.client.get(), .repair = jobs_.backend_repair.get(), .runner = jobs_.runner.get()};
   tasks.backend_of = [this](const metadata::state::TaskRow& row) { return jobs_.write_back->backend_of(row); };
   admin::add_task_routes(router, std::move(tasks));
-  admin::add_collection_routes(router, {.metadata = metadata_.client.get(), .catalog = storage_.catalog.get(), .blobs = storage_.blobs.get(), .runner = jobs_.runner.get(), .settings = &metadata_.settings, .is_disabled = config_.gc.disabled});
-  admin::add_catalog_routes(router, *storage_.catalog, [this](const std::string& name) { return mirrors_->stored_name(name); });
+  admin::add_collection_routes(router, {.metadata = metadata_.client.get(),
+                                        .catalog = storage_.catalog.get(),
+                                        .blobs = storage_.blobs.get(),
+                                        .runner = jobs_.runner.get(),
+                                        .settings = &metadata_.settings,
+                                        .is_disabled = config_.gc.disabled});
+  admin::add_catalog_routes(router, *storage_.catalog,
+                            [this](const std::string& name) { return mirrors_->stored_name(name); });
   admin::add_cache_routes(router, *storage_.catalog, *storage_.blobs, *jobs_.cache_expiry);
   admin::add_import_route(router, *jobs_.runner, *storage_.catalog, *external_.backends);
   admin::add_retention_routes(router, *jobs_.runner, *jobs_.retention);
-  admin::add_rights_routes(router, {.metadata = metadata_.client.get(), .policy = metadata_.policy.get(), .gate = runtime_.gate.get(), .cluster = &status_});
-  admin::add_policy_routes(router, {*metadata_.client, *metadata_.policy, runtime_.gate.get(), status_, config_, *runtime_.pool});
+  admin::add_rights_routes(router, {.metadata = metadata_.client.get(),
+                                    .policy = metadata_.policy.get(),
+                                    .gate = runtime_.gate.get(),
+                                    .cluster = &status_});
+  admin::add_policy_routes(
+      router, {*metadata_.client, *metadata_.policy, runtime_.gate.get(), status_, config_, *runtime_.pool});
   offline::add_inspect_routes(router, {*metadata_.store, config_.metadata.path, config_.blobs.path}, *runtime_.pool);
-  admin::add_repository_routes(router, *jobs_.runner, *storage_.catalog, [this] { return storage_.blobs->disk.push_load(); });
+  admin::add_repository_routes(router, *jobs_.runner, *storage_.catalog,
+                               [this] { return storage_.blobs->disk.push_load(); });
   teams::add_routes(router, *teams_);
   agents_.add_route(router);
   swarm_.inventory.add_route(router);
@@ -293,20 +323,28 @@ void Servers::add_admin_routes(http::Router& router) {
   });
   replication::add_routes(router, *jobs_.runner, *jobs_.comparison);
   jobs::add_routes(router, {*jobs_.runner, *jobs_.scheduler, *preheat_});
-  peers::add_passing_on(router, api::kBetweenNodes.relay_admin, *runtime_.client, membership_.ring().addresses(config_.admin.port));
+  peers::add_passing_on(router, api::kBetweenNodes.relay_admin, *runtime_.client,
+                        membership_.ring().addresses(config_.admin.port));
 }
 
 void Servers::add_role_routes(http::Router& router) {
-  origin::Context origin{.blobs = *storage_.blobs, .store = *storage_.content, .client = *runtime_.client, .addresses = metadata_.ways(config_.origin.port), .healthy = {}, .peer_context = {}};
+  origin::Context origin{.blobs = *storage_.blobs,
+                         .store = *storage_.content,
+                         .client = *runtime_.client,
+                         .addresses = metadata_.ways(config_.origin.port),
+                         .healthy = {},
+                         .peer_context = {}};
   origin.healthy = [this](const std::string& label) { return metadata_.liveness->answers(label); };
-  const origin::PeerContext context{.ip = membership_.own_host(),
-                                    .port = config_.origin.peer_port,
-                                    .peer_id_hex = peer_id_of_address(membership_.own_host(), config_.origin.peer_port).hex(),
-                                    .zone = config_.node.zone,
-                                    .cluster = {}};
+  const origin::PeerContext context{
+      .ip = membership_.own_host(),
+      .port = config_.origin.peer_port,
+      .peer_id_hex = peer_id_of_address(membership_.own_host(), config_.origin.peer_port).hex(),
+      .zone = config_.node.zone,
+      .cluster = {}};
   origin.peer_context = [context] { return context; };
   origin.to_remote = [this](std::string name, Digest digest, std::string to) {
-    return net::on(runtime_.jobs_loop->executor(), storage_.replication->send_blob(std::move(name), digest, std::move(to)));
+    return net::on(runtime_.jobs_loop->executor(),
+                   storage_.replication->send_blob(std::move(name), digest, std::move(to)));
   };
 
   build_index::Deps index;
@@ -333,24 +371,29 @@ void Servers::add_role_routes(http::Router& router) {
   tracker.grants = swarm_.grants.get();
   tracker.announce_limit = config_.tracker.trackerserver.announce_limit;
   tracker.announce_interval = config_.tracker.trackerserver.announce_interval;
-  tracker.policy = config_.tracker.peerhandoutpolicy.priority == "default" ? tracker::Policy::kDefault : tracker::Policy::kCompleteness;
+  tracker.policy = config_.tracker.peerhandoutpolicy.priority == "default" ? tracker::Policy::kDefault
+                                                                           : tracker::Policy::kCompleteness;
 
   proxy::add_routes(router, proxy);
-  hub::add_routes(router, {.registry = proxy.registry, .imports = storage_.hub_importer.get(), .pool = &*runtime_.pool});
+  hub::add_routes(router,
+                  {.registry = proxy.registry, .imports = storage_.hub_importer.get(), .pool = &*runtime_.pool});
   hub::add_imports_routes(router, *storage_.hub_importer);
   build_index::add_routes(router, index);
   origin::add_routes(router, origin);
   tracker::add_routes(router, tracker);
   api::add_health(router, std::bind_front(readiness, std::cref(health_)));
   blobs::add_internal_routes(router, *storage_.blobs);
-  peers::add_passing_on(router, api::kBetweenNodes.relay, *runtime_.client, membership_.ring().addresses(config_.origin.port));
+  peers::add_passing_on(router, api::kBetweenNodes.relay, *runtime_.client,
+                        membership_.ring().addresses(config_.origin.port));
   peers::add_pauses_route(router, pause_relay_->pauses());
   proxy::add_registries_route(router, *mirrors_);
   keys_exchange_->add_routes(router);
   proxy::add_install_routes(router, *storage_.content, [this] { return installer(); });
   access::add_join_routes(router, *joining_, runtime_.gate != nullptr);
   if (runtime_.gate) access::add_token_route(router, *runtime_.gate);
-  const auto is_public = [this](Repository repository) { return is_public_upstream(external_.backends.get(), storage_.misplaced_tags.get(), std::move(repository)); };
+  const auto is_public = [this](Repository repository) {
+    return is_public_upstream(external_.backends.get(), storage_.misplaced_tags.get(), std::move(repository));
+  };
   if (runtime_.gate) access::add_review_routes(router, *runtime_.gate, *runtime_.certificates, is_public);
   tracker::add_agents_route(router, swarm_.agents, [this](const http::RequestHead& head) {
     if (head.certificate) joining_->observe(*head.certificate);
@@ -362,7 +405,8 @@ void Servers::add_role_routes(http::Router& router) {
     reply.ready = health_.not_ready().empty();
     if (reply.ready || metadata_.groups->not_ready().empty()) info.policy = metadata_.teams->agent_policy();
     const auto ring = membership_.ring().get();
-    for (const auto& member : ring->members()) reply.nodes.push_back(membership_.ring().host_of(member.label).value_or(member.host));
+    for (const auto& member : ring->members())
+      reply.nodes.push_back(membership_.ring().host_of(member.label).value_or(member.host));
     if (runtime_.gate) reply.p2p.access = runtime_.checks_peers ? "on" : "off";
     reply.open = config_.access.open;
     reply.names = names_.listed();
@@ -375,7 +419,8 @@ void Servers::list_names(const config::NodeConfig& config) {
   std::vector<std::string> names = config.registry.names;
   names.insert(names.end(), config.cluster.hosts.begin(), config.cluster.hosts.end());
   names.push_back(config.cluster.dns);
-  for (const config::Member& member : config::members(config).value_or(membership_.hashstate())) names.push_back(member.host);
+  for (const config::Member& member : config::members(config).value_or(membership_.hashstate()))
+    names.push_back(member.host);
   names_.set_listed(names);
 }
 
@@ -386,9 +431,12 @@ void Servers::make_servers() {
   add_admin_routes(router);
   using enum http::Port;
   const auto server = [&](const char* name, http::Ports ports) {
-    http::Security security{.certificates = runtime_.certificates, .certifies_writers = ports.overlaps(api::kRolePorts), .rules = rules(ports)};
+    http::Security security{.certificates = runtime_.certificates,
+                            .certifies_writers = ports.overlaps(api::kRolePorts),
+                            .rules = rules(ports)};
     if (ports.has(kTrackerPort)) security.rejected = std::bind_front(&Health::note_rejected_agent, &health_);
-    return std::make_unique<http::Server>(*runtime_.loops, *runtime_.pool, api::routes_on(router, ports), http_limits_, write_error, name, std::move(security));
+    return std::make_unique<http::Server>(*runtime_.loops, *runtime_.pool, api::routes_on(router, ports), http_limits_,
+                                          write_error, name, std::move(security));
   };
   admin_server_ = server("admin", kAdminPort);
   origin_server_ = server("origin", kOriginPort);

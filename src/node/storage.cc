@@ -92,10 +92,11 @@ Result<> Storage::open_catalog() {
                                          std::move(rules), std::move(backend_access));
   registry_catalog = std::make_unique<proxy::RegistryCatalog>(*catalog);
   content = std::make_unique<content::Store>(metadata_.blocks, blobs->reader, *registry_catalog);
-  replication = std::make_unique<replication::Replication>(
-      replication::Lane::Options{}, remotes_, replication::Content(*catalog, *content, *runtime_.pool), *external_.client);
-  missing_images_ = std::make_unique<replication::MissingImages>(replication::MissingImages::Options{}, *replication, *blobs,
-                                                             runtime_.workers, *runtime_.jobs_loop);
+  replication = std::make_unique<replication::Replication>(replication::Lane::Options{}, remotes_,
+                                                           replication::Content(*catalog, *content, *runtime_.pool),
+                                                           *external_.client);
+  missing_images_ = std::make_unique<replication::MissingImages>(replication::MissingImages::Options{}, *replication,
+                                                                 *blobs, runtime_.workers, *runtime_.jobs_loop);
   hub_importer = std::make_unique<hub::Importer>(
       hub::Importer::Deps{external_.backends.get(), *metadata_.client, *blobs, *content, *catalog, *runtime_.pool,
                           metadata_.nodes, std::bind_front(&Storage::nodes_before, this)},

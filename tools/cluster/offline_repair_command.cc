@@ -84,7 +84,7 @@ class OfflineOutput final : public offline::Listener {
 };
 
 Result<std::vector<offline::StoppedNode>> stopped_nodes(std::vector<std::string> data,
-                                                               const config::NodeConfig& config) {
+                                                        const config::NodeConfig& config) {
   if (data.empty()) {
     const auto label = config::own_label(config, config::host_identity());
     if (!label)
@@ -111,7 +111,7 @@ Outcome repair_offline(const BlobRepairArguments& arguments, Printer& out) {
   const auto nodes = stopped_nodes(arguments.data, loaded->config);
   if (!nodes) return failure(nodes.error()).exits_with(kExitUsage);
   const offline::Options options{loaded->config.hashring.max_replica, arguments.apply && !arguments.dry_run,
-                                        !arguments.no_hash};
+                                 !arguments.no_hash};
   OfflineOutput printer(out);
   const auto result = offline::run(*nodes, *ring, options, printer);
   if (!result) return failure(result.error());

@@ -35,7 +35,8 @@ std::string text_at(const nlohmann::json& object, const char* pointer) {
 }
 
 /// What the node says or, if it does not respond, the release in the name of its pod's ConfigMap, which may be none.
-std::string release_of(const nlohmann::json& pod, const health::ClusterStatus& status, const std::string& stateful_set) {
+std::string release_of(const nlohmann::json& pod, const health::ClusterStatus& status,
+                       const std::string& stateful_set) {
   for (const health::NodeStatus& node : status.nodes)
     if (node.up && node.label == text_at(pod, "/metadata/name")) return node.version;
   const std::string prefix = stateful_set + "-node-";

@@ -170,7 +170,8 @@ class Node {
         continue;
       }
       if (running_) continue;  // the node probes every port itself
-      const auto answer = remote_.get(member.host, config_.admin.port, std::string(api::kProbes.node_livez.path), kNodeTimeout);
+      const auto answer =
+          remote_.get(member.host, config_.admin.port, std::string(api::kProbes.node_livez.path), kNodeTimeout);
       answer
           ? findings_.good("node " + member.label, member.host + " is reachable")
           : findings_.note("node " + member.label,

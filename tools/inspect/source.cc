@@ -26,7 +26,7 @@ Result<Json> Source::get(const http::Route& route, Parameters parameters) {
   if (is_running()) return request(route, parameters);
   KR_TRY(kv::Store* const opened, store());
   return parse_response(offline::answer_inspect({.store = *opened, .blobs = blob_directory()}, route.path,
-                                              [&](const std::string& name) { return parameters[name]; }));
+                                                [&](const std::string& name) { return parameters[name]; }));
 }
 
 Result<Json> Source::checkpoint(const std::string& directory) {

@@ -70,7 +70,8 @@ std::string encode(const SnapshotManifest& manifest) {
 Result<SnapshotManifest> decode_manifest(std::string_view bytes) {
   Reader in(bytes);
   if (const std::uint8_t version = in.u8(); version != kTablesVersion)
-    return fail(Code::kProtocol, "snapshot manifest: unsupported version {} (this binary uses {})", version, kTablesVersion);
+    return fail(Code::kProtocol, "snapshot manifest: unsupported version {} (this binary uses {})", version,
+                kTablesVersion);
   SnapshotManifest manifest;
   manifest.shard = ShardId{in.u16()};
   manifest.meta.snap_id = in.u64();

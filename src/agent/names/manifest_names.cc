@@ -67,7 +67,8 @@ void ManifestNames::add_children(const Repository& repository, const Digest& dig
   if (!manifest.is_index) return;
   const auto known = find(manifest_key(repository, digest));
   if (!known) return;
-  for (const Descriptor& child : manifest.references) learn(manifest_key(repository, child.digest), "", known->confirmed);
+  for (const Descriptor& child : manifest.references)
+    learn(manifest_key(repository, child.digest), "", known->confirmed);
 }
 
 void ManifestNames::learn(const std::string& name, std::string type, MonotonicTime confirmed) {

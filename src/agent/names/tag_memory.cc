@@ -155,7 +155,8 @@ std::string TagMemory::whole() const {
   std::string text;
   for (const auto& [name, entry] : tags_)
     // A time that is not known stays in the future, where it is not known to the next process either.
-    text += line_of(name, entry.digest, entry.time_known ? monotonic_now() - entry.confirmed : -24h * 365 * 100, entry.traits);
+    text += line_of(name, entry.digest, entry.time_known ? monotonic_now() - entry.confirmed : -24h * 365 * 100,
+                    entry.traits);
   return text;
 }
 

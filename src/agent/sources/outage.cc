@@ -1,8 +1,8 @@
 #include "src/agent/sources/outage.h"
 
+#include "src/net/deadline.h"
 #include "src/net/event.h"
 #include "src/net/scope.h"
-#include "src/net/deadline.h"
 
 namespace kraken::agent {
 namespace {

@@ -65,8 +65,8 @@ struct Pulls {
   health::Strings unanswered{};
   std::string digest{}, resolved_by{};
   double lookup_seconds = 0;
-  std::string upstream{};  // the backend that the nodes have recently fetched from
-  health::Strings incomplete{};    // as in teams::Whereabouts
+  std::string upstream{};        // the backend that the nodes have recently fetched from
+  health::Strings incomplete{};  // as in teams::Whereabouts
   void fields(this auto& s, auto each) {
     KR_REQUIRED(unanswered, agents, pulls, asked) KR_SPARSE(digest, resolved_by, lookup_seconds, upstream, incomplete)
   }

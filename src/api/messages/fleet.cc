@@ -36,7 +36,7 @@ std::vector<std::string> shorten_missing(std::vector<std::string> titles, std::s
   return titles;
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::health
 
 namespace kraken {
 

@@ -6,7 +6,8 @@
 namespace kraken::hub {
 namespace {
 
-constexpr std::array<std::string_view, 5> kImportStateNames{"ready", "running", "no_repository", "no_revision", "gated"};
+constexpr std::array<std::string_view, 5> kImportStateNames{"ready", "running", "no_repository", "no_revision",
+                                                            "gated"};
 
 }  // namespace
 
@@ -19,7 +20,8 @@ Result<Import> Import::parse(std::string_view text) {
 }
 
 std::string Import::str() const {
-  return fmt::format("{}{}{}", kImportStateNames.at(std::to_underlying(state)), reference.empty() ? "" : " ", reference);
+  return fmt::format("{}{}{}", kImportStateNames.at(std::to_underlying(state)), reference.empty() ? "" : " ",
+                     reference);
 }
 
 }  // namespace kraken::hub

@@ -32,4 +32,4 @@ bool ClusterStatus::has_problem(ProblemCode code) const {
   return std::ranges::any_of(problems, [code](const Problem& problem) { return problem.is(code); });
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

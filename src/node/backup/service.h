@@ -12,8 +12,8 @@
 #include "src/net/workers.h"
 #include "src/node/backup/cluster.h"
 #include "src/node/backup/state.h"
-#include "src/node/metadata/settings_follower.h"
 #include "src/node/jobs/scheduler.h"
+#include "src/node/metadata/settings_follower.h"
 
 namespace kraken::http {
 class Router;

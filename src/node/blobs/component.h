@@ -5,9 +5,9 @@
 #include <memory>
 #include <mutex>
 
+#include "src/net/deadline.h"
 #include "src/net/file_pool.h"
 #include "src/net/scope.h"
-#include "src/net/deadline.h"
 #include "src/node/blobs/locks.h"
 #include "src/node/blobs/reading/metainfo_cache.h"
 #include "src/node/blobs/receiving/ingest.h"

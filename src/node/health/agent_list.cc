@@ -72,4 +72,4 @@ Result<AgentList> list_agents(Fleet fleet, const AgentQuery& query) {
   return list;
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

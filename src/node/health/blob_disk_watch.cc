@@ -69,4 +69,4 @@ net::Worker watch_blob_disk(const blob::Store& store, net::FilePool& pool, group
           .every = std::chrono::seconds(2)};
 }  // namespace kraken::health
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

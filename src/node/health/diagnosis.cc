@@ -71,4 +71,4 @@ void add_diagnosis_routes(http::Router& router, const StatusDeps& deps) {
         [](const StatusDeps& node, api::Status::OfAgents of) { return peer_summary(node, of.agents); });
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

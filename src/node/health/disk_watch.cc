@@ -82,4 +82,4 @@ std::optional<std::uint64_t> DiskWatch::used_bytes(const std::string& store) con
   return found == used_bytes_.end() ? std::nullopt : std::optional(found->second);
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

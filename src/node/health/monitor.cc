@@ -28,4 +28,4 @@ void add_monitor(net::WorkerScope& scope, const StatusDeps& deps) {
        .every = kCheckInterval});
 }  // namespace kraken::health
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -360,4 +360,4 @@ void measure(const StatusDeps& deps) {
         .set(static_cast<double>(std::ranges::count(node.problems, kind.code, &Problem::code)));
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

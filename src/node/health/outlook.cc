@@ -255,4 +255,4 @@ std::string promise(std::size_t nodes, std::size_t max_replica, const NextNode& 
          fmt::format(", but no disk may be lost yet ({})", why) + end;
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

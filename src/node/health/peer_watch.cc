@@ -164,4 +164,4 @@ std::vector<Problem> PeerWatch::problems() const {
   return problems_;
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -28,4 +28,4 @@ void ProblemHistory::update(std::vector<Problem>& current) {
   }
 }  // namespace kraken::health
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -297,4 +297,4 @@ Problems problems_of(const ClusterStatus& status) {
   return ranked(std::move(all));
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -48,4 +48,4 @@ void add_failing_workers(Problems& problems, const std::string& label, net::Fail
     problems.push_back(Problem::of(ProblemCode::kWorkerFailing, label, label, std::move(text)));
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

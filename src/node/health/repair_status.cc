@@ -50,4 +50,4 @@ RepairStatus repair_status(const StatusDeps& deps) {
           status.pending};
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

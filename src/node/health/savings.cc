@@ -45,4 +45,4 @@ Savings savings_of(const ClusterStatus& status) {
   return savings;
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -85,4 +85,4 @@ void add_status_routes(http::Router& router, const StatusDeps& deps) {
   serve(api::kStatus.node_swarm, look_here);
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

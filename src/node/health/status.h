@@ -125,8 +125,8 @@ struct StatusDeps {
   const upkeep::Repair* repair = nullptr;
   const blobs::Scrubber* scrubber = nullptr;
   const blobs::HashScrubber* hash_scrubber = nullptr;
-  backend::Backends* backends = nullptr;              // null without backends
-  const upkeep::WriteBack* write_back = nullptr;       // null without backends
+  backend::Backends* backends = nullptr;                  // null without backends
+  const upkeep::WriteBack* write_back = nullptr;          // null without backends
   const replication::Replication* replication = nullptr;  // may be null
   const backup::Service* backup = nullptr;
   const teams::PullSecrets* pull_secrets = nullptr;

@@ -66,4 +66,4 @@ net::Task<SwarmLook> look_everywhere(const StatusDeps& deps) {
   co_return look;
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

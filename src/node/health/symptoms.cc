@@ -85,4 +85,4 @@ std::optional<Problem> blocked_peers(const std::vector<AgentSeen>& agents,
   return std::nullopt;
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

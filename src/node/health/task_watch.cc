@@ -44,4 +44,4 @@ TaskBacklogs TaskWatch::backlogs() const {
   return backlogs_;
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

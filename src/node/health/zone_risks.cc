@@ -31,4 +31,4 @@ std::vector<std::string> zone_risks(const std::map<std::string, std::string>& zo
   return risks;
 }  // namespace kraken::health
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

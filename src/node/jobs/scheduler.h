@@ -6,9 +6,9 @@
 
 #include <deque>
 
-#include "src/node/metadata/setting_kinds.h"
 #include "src/node/jobs/leadership.h"
 #include "src/node/jobs/runner.h"
+#include "src/node/metadata/setting_kinds.h"
 
 namespace kraken::jobs {
 

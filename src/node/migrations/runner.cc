@@ -1,6 +1,7 @@
 #include <map>
 
 #include "src/base/log.h"
+#include "src/node/jobs/leadership.h"
 #include "src/node/metadata/client_ask.h"
 #include "src/node/migrations/count_usage.h"
 #include "src/node/migrations/import_elsewhere.h"
@@ -8,7 +9,6 @@
 #include "src/node/migrations/pattern_admin.h"
 #include "src/node/migrations/raise.h"
 #include "src/node/migrations/walk.h"
-#include "src/node/jobs/leadership.h"
 
 namespace kraken::migrations {
 namespace {

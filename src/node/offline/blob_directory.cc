@@ -130,4 +130,4 @@ Result<> BlobDirectory::set_aside(const Digest& digest) const {
   return result != 0 && errno == ENOENT ? Result<>() : check_call(result, "rename", path);
 }
 
-}  // namespace kraken::offline_repair
+}  // namespace kraken::offline

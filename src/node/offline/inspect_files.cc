@@ -89,4 +89,4 @@ Result<FileCheck> check_files(const kv::View& view, const fs::path& blobs, const
   return std::move(checker.result);
 }  // namespace kraken::offline
 
-}  // namespace kraken::admin
+}  // namespace kraken::offline

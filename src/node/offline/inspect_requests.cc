@@ -165,4 +165,4 @@ void add_inspect_routes(http::Router& router, const InspectedNode& node, net::Fi
     });
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::offline

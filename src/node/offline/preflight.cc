@@ -174,4 +174,4 @@ Result<> check_owner(const config::NodeConfig& config, const std::string& label,
               config.raft.shards, loaded.identity->shards);
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::offline

@@ -88,4 +88,4 @@ std::optional<Records::Rows> Records::read(kv::ShardId shard) {
   return std::nullopt;
 }
 
-}  // namespace kraken::offline_repair
+}  // namespace kraken::offline

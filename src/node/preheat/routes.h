@@ -6,11 +6,11 @@
 
 #include "http/router.h"
 #include "src/node/blobs/service.h"
+#include "src/node/jobs/routes.h"
 #include "src/node/metadata/settings_follower.h"
 #include "src/node/peers/agents.h"
 #include "src/node/preheat/fetch.h"
 #include "src/node/tracker/agents.h"
-#include "src/node/jobs/routes.h"
 #include "src/registry/oci/registry.h"
 
 namespace kraken::preheat {

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "src/net/loop.h"
-#include "src/node/replication/replication.h"
 #include "src/node/jobs/run.h"
+#include "src/node/replication/replication.h"
 
 namespace kraken::replication {
 

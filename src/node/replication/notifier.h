@@ -10,11 +10,11 @@
 
 #include "http/client.h"
 #include "src/net/loop.h"
+#include "src/node/jobs/leadership.h"
 #include "src/node/metadata/client.h"
 #include "src/node/policy/latest.h"
 #include "src/node/replication/endpoints.h"
 #include "src/node/replication/event.h"
-#include "src/node/jobs/leadership.h"
 
 namespace kraken::replication {
 

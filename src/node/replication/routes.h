@@ -6,8 +6,8 @@
 // Answers one JSON object a line, while it goes on: {"value", "here", "there"} of each difference, and at the end
 // {"compared", "different"}, or {"error"}. Threads: handlers run on any loop. `comparison` outlives the server.
 
-#include "src/node/replication/comparison.h"
 #include "src/node/jobs/routes.h"
+#include "src/node/replication/comparison.h"
 
 namespace kraken::replication {
 

@@ -28,7 +28,7 @@ Result<std::uint64_t> seconds_of(const std::string& text, const char* name) {
 
 Result<upkeep::StoredRetention> rule_of(const RequestHead& head, const api::Teams::Retention& request) {
   upkeep::StoredRetention rule{request.repositories, http::actor_of(head), system_clock().wall(), request.tags,
-                              request.newest};
+                               request.newest};
   KR_TRY(rule.pushed_within_s, seconds_of(request.pushed_within, "pushed_within"));
   KR_TRY(rule.pulled_within_s, seconds_of(request.pulled_within, "pulled_within"));
   KR_TRY(rule.untagged_s, seconds_of(request.untagged, "untagged"));

@@ -53,7 +53,7 @@ class Inventory {
     MonotonicTime at;
     std::size_t agents = 0;
   } saved_{};
-  mutable std::mutex mutex_;                  // guards the rest
+  mutable std::mutex mutex_;                   // guards the rest
   std::vector<health::FleetAgent> namesakes_;  // on other nodes, at other addresses
   MonotonicTime reviewed_at_ = system_clock().monotonic();
 };

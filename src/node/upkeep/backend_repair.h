@@ -9,9 +9,9 @@
 #include <string>
 
 #include "src/node/catalog/catalog.h"
+#include "src/node/jobs/runner.h"
 #include "src/node/metadata/client.h"
 #include "src/node/metadata/image.h"
-#include "src/node/jobs/runner.h"
 
 namespace kraken::backend {
 class Backends;

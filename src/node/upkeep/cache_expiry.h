@@ -3,8 +3,8 @@
 // pull imports them again. Threads: any loop. The client outlives it.
 
 #include "src/node/catalog/catalog.h"
-#include "src/node/upkeep/cache_pins.h"
 #include "src/node/jobs/run.h"
+#include "src/node/upkeep/cache_pins.h"
 
 namespace kraken::upkeep {
 

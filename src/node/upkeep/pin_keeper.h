@@ -13,9 +13,9 @@
 #include "src/net/loop.h"
 #include "src/node/blobs/service.h"
 #include "src/node/catalog/catalog.h"
+#include "src/node/jobs/leadership.h"
 #include "src/node/metadata/settings_follower.h"
 #include "src/node/upkeep/cache_pins.h"
-#include "src/node/jobs/leadership.h"
 
 namespace kraken::upkeep {
 

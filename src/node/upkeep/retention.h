@@ -13,12 +13,12 @@
 
 #include "src/core/repository_pattern.h"
 #include "src/node/catalog/catalog.h"
+#include "src/node/jobs/run.h"
 #include "src/node/metadata/client.h"
 #include "src/node/policy/latest.h"
 #include "src/node/upkeep/cache_expiry.h"
 #include "src/node/upkeep/retention_rules.h"
 #include "src/node/upkeep/throttle.h"
-#include "src/node/jobs/run.h"
 
 namespace kraken::upkeep {
 

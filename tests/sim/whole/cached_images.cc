@@ -72,7 +72,7 @@ net::Task<void> run_upkeep(Client& client, uint64_t number) {
     };
     const auto ignore = [](const std::vector<upkeep::DueGarbage>&) -> net::Task<void> { co_return Result<>(); };
     co_return co_await upkeep::free_now(client, shard, *RepositoryPattern::parse(cache_repository().str()), collect,
-                                       ignore);
+                                        ignore);
   }
   const auto can_fetch = [](const state::ManifestUse&) -> net::Task<bool> { co_return true; };
   catalog::Catalog catalog(client);

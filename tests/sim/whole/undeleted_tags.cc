@@ -74,7 +74,8 @@ void UndeletedTags::committed(ShardId shard, Index index, const group::Envelope&
   if (!command || !outcome || !outcome->done()) return;
   if (const auto* put = std::get_if<state::PutManifest>(&*command); put && put->repository == undeleted_repository()) {
     for (const TagName& tag : put->tags) named(tag, put->manifest);
-  } else if (const auto* retag = std::get_if<state::Retag>(&*command); retag && retag->repository == undeleted_repository()) {
+  } else if (const auto* retag = std::get_if<state::Retag>(&*command);
+             retag && retag->repository == undeleted_repository()) {
     for (const TagName& tag : retag->tags) named(tag, retag->manifest);
   } else if (const auto* deleted = std::get_if<state::DeleteTag>(&*command);
              deleted && deleted->repository == undeleted_repository()) {

@@ -57,7 +57,7 @@ class Rollout : public testing::Test {
 
   Goal goal_{"0.8.0", "amd64", "deb", "ca", {}, {}, {}};
   health::ClusterStatus status_{.next = health::NextNode{.restart = true, .words = "b lags"},
-                               .rollout = health::RolloutStatus{.version = 8}};
+                                .rollout = health::RolloutStatus{.version = 8}};
   std::map<std::string, health::NodeStatus> rows_;
   std::map<std::string, std::string> overrides_;
 };

@@ -82,7 +82,7 @@ void Applier::on(const PrependHistory& command) {
     put(kTags, {command.repository, command.tag}, *current);
   }
   if (values.size() > kTagHistoryMax) values.erase(values.begin(), values.end() - kTagHistoryMax);
-  for (std::uint64_t sequence = 0; TagHistoryRow & value : values) {
+  for (std::uint64_t sequence = 0; TagHistoryRow& value : values) {
     value.sequence = ++sequence;
     value.ended = at_.now;
     const std::uint8_t slot = !current && sequence == values.size() ? kDeletedSlot : history_slot(sequence);

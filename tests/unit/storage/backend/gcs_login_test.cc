@@ -180,8 +180,8 @@ TEST_F(GcsLoginTest, WithTlsTheLoginIsTheSame) {
 
 /// Whom the settings name. Nobody is asked.
 Result<std::optional<GcsLogin::Who>> gcs_identity(const std::string& credentials,
-                                         const std::map<std::string, std::string>& variables = {},
-                                         const std::string& json = "") {
+                                                  const std::map<std::string, std::string>& variables = {},
+                                                  const std::string& json = "") {
   return GcsLogin::who({.credentials = credentials, .access_blob = {json}}, [&](const std::string& name) {
     const auto found = variables.find(name);
     return found == variables.end() ? std::nullopt : std::optional(found->second);
@@ -192,11 +192,13 @@ TEST(GcsWho, AMetadataServiceIsAskedOnlyWhereTheSettingsSayInstance) {
   const std::map<std::string, std::string> variables{{"GCE_METADATA_HOST", "127.0.0.1:1"}};
   for (const char* credentials : {"", "key"}) {
     EXPECT_EQ(gcs_identity(credentials, variables).value(), std::nullopt);
-    EXPECT_TRUE(std::holds_alternative<GcsAccount>(*gcs_identity(credentials, variables, account("https://tokens/")).value()));
+    EXPECT_TRUE(
+        std::holds_alternative<GcsAccount>(*gcs_identity(credentials, variables, account("https://tokens/")).value()));
   }
   EXPECT_EQ(std::get<GcsInstance>(*gcs_identity("instance", variables).value()).server.port, 1);
   EXPECT_EQ(std::get<GcsInstance>(*gcs_identity("instance").value()).server.host, "metadata.google.internal");
-  EXPECT_THAT(gcs_identity("web_identity", variables).error().detail, HasSubstr("requires an external account JSON file"));
+  EXPECT_THAT(gcs_identity("web_identity", variables).error().detail,
+              HasSubstr("requires an external account JSON file"));
 }
 
 std::string external_account(const std::string& server, const std::string& token_file, bool impersonates) {
@@ -352,7 +354,8 @@ TEST_F(GcsOthers, TheEnvironmentNamesAKeyOrAnExternalAccountWithAUrlSource) {
   const std::string file = folder_.path() / "account.json";
   const std::string server = "http://" + address();
   ASSERT_TRUE(file::replace(file, account(server + "/token")));
-  EXPECT_TRUE(std::holds_alternative<GcsAccount>(gcs_identity("", {{"GOOGLE_APPLICATION_CREDENTIALS", file}}).value().value()));
+  EXPECT_TRUE(
+      std::holds_alternative<GcsAccount>(gcs_identity("", {{"GOOGLE_APPLICATION_CREDENTIALS", file}}).value().value()));
   auto json = nlohmann::json::parse(external_account(server, "", false));
   json["credential_source"] = {{"url", server + "/source"}, {"headers", {{"Metadata", "True"}}}};
   ASSERT_TRUE(file::replace(file, json.dump()));

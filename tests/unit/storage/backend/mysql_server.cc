@@ -62,9 +62,10 @@ MysqlServer::MysqlServer() : port_(free_port()) {
       "GRANT ALL ON kraken.* TO kraken@127.0.0.1;\n";
   if (!file::replace(folder_.path() / "init.sql", init)) std::abort();
   const std::string folder = folder_.path();
-  const pid_t installing = spawn_logged({"mariadb-install-db", "--no-defaults", "--auth-root-authentication-method=normal",
-                                  "--skip-test-db", "--innodb-log-file-size=4M", "--datadir=" + folder + "/data"},
-                                 folder + "/log");
+  const pid_t installing =
+      spawn_logged({"mariadb-install-db", "--no-defaults", "--auth-root-authentication-method=normal", "--skip-test-db",
+                    "--innodb-log-file-size=4M", "--datadir=" + folder + "/data"},
+                   folder + "/log");
   ::waitpid(installing, nullptr, 0);
   start();
 }
@@ -77,8 +78,8 @@ MysqlServer::~MysqlServer() {
 void MysqlServer::set_read_only(bool is_on) const {
   const std::string folder = folder_.path();
   ::waitpid(spawn_logged({"mariadb", "--no-defaults", "--socket=" + folder + "/socket", "--user=root", "-e",
-                   fmt::format("SET GLOBAL read_only = {}", is_on)},
-                  folder + "/log"),
+                          fmt::format("SET GLOBAL read_only = {}", is_on)},
+                         folder + "/log"),
             nullptr, 0);
 }
 

@@ -95,7 +95,8 @@ TEST_F(PieceChecksTest, WhatLeftMemoryIsReadAndComparedAgain) {
   EXPECT_FALSE(checks.ready(fd.get(), 0, 10));
   EXPECT_EQ(read(checks, 0, 10), blob.substr(0, 10));
   EXPECT_TRUE(checks.ready(fd.get(), 0, kCheckedPiece));
-  EXPECT_FALSE(checks.ready(fd.get(), 0, kCheckedPiece + 1)) << "nothing beyond what was compared may have been read ahead";
+  EXPECT_FALSE(checks.ready(fd.get(), 0, kCheckedPiece + 1))
+      << "nothing beyond what was compared may have been read ahead";
 }
 
 TEST_F(PieceChecksTest, ADamagedByteIsNeverGiven) {

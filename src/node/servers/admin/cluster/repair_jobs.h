@@ -2,8 +2,8 @@
 // The jobs of `kraken repair` and `kraken repair scrub`. Every node does its own share, and would go on without them. A
 // job starts that work everywhere, and ends when all of it is done. Threads: the runner's loop.
 
-#include "src/node/servers/admin/cluster/repair.h"
 #include "src/node/jobs/run.h"
+#include "src/node/servers/admin/cluster/repair.h"
 
 namespace kraken::admin {
 

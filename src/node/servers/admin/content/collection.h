@@ -5,9 +5,9 @@
 #include "http/router.h"
 #include "src/node/blobs/service.h"
 #include "src/node/catalog/catalog.h"
+#include "src/node/jobs/routes.h"
 #include "src/node/metadata/client.h"
 #include "src/node/metadata/settings_follower.h"
-#include "src/node/jobs/routes.h"
 
 namespace kraken::admin {
 

@@ -3,8 +3,8 @@
 #include "src/api/admin.h"
 #include "src/api/binder.h"
 #include "src/base/text.h"
-#include "src/node/upkeep/registry_import.h"
 #include "src/node/jobs/routes.h"
+#include "src/node/upkeep/registry_import.h"
 
 namespace kraken::admin {
 namespace {

@@ -27,7 +27,8 @@ Result<Repository> administered(const http::RequestHead& head, std::string_view 
   return repository;
 }  // namespace kraken::admin
 
-net::Task<api::RepositoryContent> show_repository(const Deps& deps, const http::RequestHead& head, api::ByName request) {
+net::Task<api::RepositoryContent> show_repository(const Deps& deps, const http::RequestHead& head,
+                                                  api::ByName request) {
   KR_CO_TRY(Repository repository, administered(head, request.name));
   KR_CO_TRY(const auto content, co_await upkeep::content_of(deps.catalog, std::move(repository)));
   co_return api::RepositoryContent{content.tags, content.untagged};

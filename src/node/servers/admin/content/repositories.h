@@ -3,8 +3,8 @@
 // Threads: handlers run on any loop. The catalog outlives the server.
 
 #include "src/node/catalog/catalog.h"
-#include "src/node/upkeep/throttle.h"
 #include "src/node/jobs/routes.h"
+#include "src/node/upkeep/throttle.h"
 
 namespace kraken::admin {
 

@@ -9,8 +9,8 @@
 //
 // Threads: handlers run on any loop. What is passed outlives the server.
 
-#include "src/node/upkeep/retention.h"
 #include "src/node/jobs/routes.h"
+#include "src/node/upkeep/retention.h"
 
 namespace kraken::admin {
 

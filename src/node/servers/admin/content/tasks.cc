@@ -8,9 +8,9 @@
 #include "src/api/messages/upkeep.h"
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"
+#include "src/node/jobs/routes.h"
 #include "src/node/metadata/pages.h"
 #include "src/node/upkeep/backend_repair.h"
-#include "src/node/jobs/routes.h"
 
 namespace kraken::admin {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "http/router.h"
-#include "src/node/metadata/client.h"
 #include "src/node/jobs/runner.h"
+#include "src/node/metadata/client.h"
 
 namespace kraken::upkeep {
 class BackendRepair;

@@ -23,7 +23,8 @@ TEST(Htpasswd, AByteOrderMarkIsNoPartOfTheFirstName) {
 }
 
 TEST(Htpasswd, TakesUsersCommentsAndEmptyLines) {
-  const auto users = Htpasswd::parse(std::string("# people\r\n\nalice:") + kFileHash + "\r\nci-1:" + kFileHash, "users");
+  const auto users =
+      Htpasswd::parse(std::string("# people\r\n\nalice:") + kFileHash + "\r\nci-1:" + kFileHash, "users");
   ASSERT_TRUE(users) << users.error().detail;
   EXPECT_EQ(users->size(), 2U);
   EXPECT_EQ(users->hash_of("alice"), kFileHash);
@@ -40,7 +41,8 @@ TEST(Htpasswd, RefusesAllButBcryptWithTheLineAndWithoutTheHash) {
   EXPECT_THAT(refusal_of("alice"), HasSubstr("users:1 is not in the format USER:HASH"));
   EXPECT_THAT(refusal_of(std::string("alice :") + kFileHash), HasSubstr("whitespace"));
   EXPECT_THAT(refusal_of(std::string(":") + kFileHash), HasSubstr("must have a name"));
-  EXPECT_THAT(refusal_of(std::string("a:") + kFileHash + "\na:" + kFileHash), HasSubstr("users:2 has a duplicate username"));
+  EXPECT_THAT(refusal_of(std::string("a:") + kFileHash + "\na:" + kFileHash),
+              HasSubstr("users:2 has a duplicate username"));
 }
 
 TEST(Htpasswd, MakesLinesThatItTakes) {

@@ -69,4 +69,4 @@ TEST(AgentList, NamesABoundedNumberOfMissingAgents) {
 }
 
 }  // namespace
-}  // namespace kraken::admin
+}  // namespace kraken::health

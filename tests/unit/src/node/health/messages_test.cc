@@ -80,4 +80,4 @@ TEST(StatusMessages, ALeaderThatOnlyOutsidersRememberDoesNotCount) {
 }
 
 }  // namespace
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -192,4 +192,4 @@ TEST(Promise, WaitsForThoseThatHaveNotCaughtUp) {
 }
 
 }  // namespace
-}  // namespace kraken::admin
+}  // namespace kraken::health

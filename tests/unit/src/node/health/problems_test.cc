@@ -115,4 +115,4 @@ TEST(Problems, ANodeThatLeavesMayBeUnready) {
 }
 
 }  // namespace
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -109,4 +109,4 @@ TEST_F(FailingWorker, IsListedAfterEveryOtherProblem) {
 }
 
 }  // namespace
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -37,4 +37,4 @@ TEST(Savings, SayWhatTheyLack) {
 }
 
 }  // namespace
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -80,4 +80,4 @@ TEST(Symptoms, AnUnreachablePeerCountsOnlyIfItRuns) {
 }
 
 }  // namespace
-}  // namespace kraken::admin
+}  // namespace kraken::health

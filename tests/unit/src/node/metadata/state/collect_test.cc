@@ -201,8 +201,10 @@ TEST_F(CollectionOfUnwatched, WhatWasThereBeforeStaysUntilSomebodySearchesForIt)
   EXPECT_EQ(found[0].size, 8u);
 
   // Whatever the list says, rows decide.
-  EXPECT_EQ(world.apply(Enlist{{kLayer, kManifest, kOtherDigest, digest(9)}, kHold, {WalkStage::kBlobs, {}, kOtherDigest}}).removed,
-            1u);
+  EXPECT_EQ(
+      world.apply(Enlist{{kLayer, kManifest, kOtherDigest, digest(9)}, kHold, {WalkStage::kBlobs, {}, kOtherDigest}})
+          .removed,
+      1u);
   EXPECT_EQ(world.apply(Enlist{{kOtherDigest}, kHold, {WalkStage::kDone, {}, {}}}).removed, 0u);
   EXPECT_TRUE(unneeded(false).empty());
   pass(kHold - 1s);

@@ -27,7 +27,8 @@ TEST(Members, AreThoseThatPushedMountedOrNamedIt) {
   world.push_blob(kBlob, {1, 2});
   EXPECT_TRUE(has(world, repository()));
   EXPECT_FALSE(has(world, kOtherRepository));
-  EXPECT_TRUE(world.ask(GetBlobIn{kBlob, kOtherRepository, false}).row) << "without rights per repository all is shared";
+  EXPECT_TRUE(world.ask(GetBlobIn{kBlob, kOtherRepository, false}).row)
+      << "without rights per repository all is shared";
 
   ASSERT_TRUE(world.apply(Mount{kBlob, kOtherRepository}).done());
   ASSERT_TRUE(world.add_ref(kBlob, kManifest, world.push(), kThird).done());
