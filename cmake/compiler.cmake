@@ -57,10 +57,10 @@ add_library(kraken_options INTERFACE)
 target_include_directories(kraken_options INTERFACE ${CMAKE_SOURCE_DIR})
 target_include_directories(kraken_options SYSTEM INTERFACE ${CMAKE_BINARY_DIR}/generated)
 target_compile_options(kraken_options INTERFACE
-  -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wnon-virtual-dtor -Wold-style-cast
+  -Wall -Wextra -Wpedantic -Wconversion -Wnon-virtual-dtor -Wold-style-cast
   -Woverloaded-virtual -Wcast-qual -Wimplicit-fallthrough -Wextra-semi -Winvalid-pch -Werror
   -fno-omit-frame-pointer -fstack-protector-strong -ffunction-sections)
-target_link_options(kraken_options INTERFACE LINKER:-z,relro,-z,now,--gc-sections)
+target_link_options(kraken_options INTERFACE LINKER:-z,relro,-z,now,--gc-sections,--build-id)
 target_link_libraries(kraken_options INTERFACE Threads::Threads fmt::fmt nlohmann_json::nlohmann_json Boost::headers)
 # Asio and Beast are compiled once (src/net/asio_impl.cc, http/beast_impl.cc), not in every file that includes them.
 target_compile_definitions(kraken_options INTERFACE
@@ -69,10 +69,14 @@ target_compile_definitions(kraken_options INTERFACE
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(kraken_options INTERFACE
+    -Wshadow=local
     -Wno-subobject-linkage      # fires on the frame of each coroutine that uses a private type in a unity build
     -Wno-mismatched-new-delete  # fires inside Asio's allocator for frames
     -Wno-attributes=clang::
     -pipe -ffold-simple-inlines --param=ggc-min-heapsize=4000000)  # collecting garbage below 4 GB only costs time
+else()
+  # GCC's versions of these reject harmless code, such as `size += found ? 1 : 0`. The linter applies clang's to every file.
+  target_compile_options(kraken_options INTERFACE -Wshadow -Wsign-conversion)
 endif()
 
 if(KRAKEN_OPTIMISED)

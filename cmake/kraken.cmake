@@ -13,6 +13,10 @@ function(kraken_set_speed target speed)
   list(FIND KRAKEN_SPEEDS ${speed} index)
   list(GET KRAKEN_LEVELS ${index} level)
   set(options -O${level} $<$<AND:$<CONFIG:Release>,$<BOOL:${level}>>:-D_FORTIFY_SOURCE=2>)
+  target_compile_options(${target} PRIVATE ${options})
+  if(speed STREQUAL "TIGHT")  # too few and too small to repay a header of their own
+    return()
+  endif()
   set(owner kraken_precompiled_O${level})
   set(header cmake/precompiled.h)
   if(speed STREQUAL "TEST")
@@ -28,7 +32,6 @@ function(kraken_set_speed target speed)
     # In quotes, or CMake writes the whole path into a file that the compiler cache hashes.
     target_precompile_headers(${owner} PRIVATE "\"${header}\"")
   endif()
-  target_compile_options(${target} PRIVATE ${options})
   target_precompile_headers(${target} REUSE_FROM ${owner})
 endfunction()
 

@@ -8,7 +8,7 @@
 namespace kraken::config {
 namespace {
 
-constexpr std::string_view kForm = "user:password@tcp(host:3306)/database";
+constexpr std::string_view kConnectionStringForm = "user:password@tcp(host:3306)/database";
 
 /// "user:password@": a password may have any character, also a colon or an at sign.
 void take_login(std::string_view login, MysqlServer& server) {
@@ -84,7 +84,7 @@ Result<MysqlServer> parse_mysql_server(std::string_view text) {
   // The last slash: passwords and sockets have some too.
   const std::size_t slash = text.rfind('/');
   if (slash == std::string_view::npos)
-    return fail(Code::kInvalidArgument, "no / before the database name; expected {}", kForm);
+    return fail(Code::kInvalidArgument, "no / before the database name; expected {}", kConnectionStringForm);
   MysqlServer server;
   std::string_view before = text.substr(0, slash);
   if (const std::size_t at = before.rfind('@'); at != std::string_view::npos) {
@@ -97,7 +97,7 @@ Result<MysqlServer> parse_mysql_server(std::string_view text) {
   const std::size_t question = after.find('?');
   server.database = after.substr(0, question);
   if (server.database.empty())
-    return fail(Code::kInvalidArgument, "no database name after the last /; expected {}", kForm);
+    return fail(Code::kInvalidArgument, "no database name after the last /; expected {}", kConnectionStringForm);
   const std::string_view parameters = question == std::string_view::npos ? "" : after.substr(question + 1);
   for (const std::string_view one : split(parameters, '&')) {
     const std::size_t equals = one.find('=');

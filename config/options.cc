@@ -10,9 +10,6 @@
 #include "config/values.h"
 #include "src/base/text.h"
 
-// These tables are made once in the life of a process. To optimise them took longer than any other file of the product.
-#pragma clang optimize off
-
 namespace kraken::config {
 namespace {
 

@@ -14,7 +14,7 @@
 namespace kraken::config {
 namespace {
 
-constexpr std::size_t kDocumentsMax = 1000;
+constexpr std::size_t kPolicyDocumentsMax = 1000;
 constexpr std::size_t kDocumentNameMax = 128;
 constexpr std::size_t kDocumentErrorsMax = 20;
 
@@ -221,8 +221,8 @@ Result<std::vector<Tree>> parse_documents(const std::string& text, const std::st
     parts.back().second.append(line).push_back('\n');
     ++lines;
   }
-  if (parts.size() > kDocumentsMax + 1)
-    return fail(Code::kInvalidArgument, "{} has more than {} documents", name, kDocumentsMax);
+  if (parts.size() > kPolicyDocumentsMax + 1)
+    return fail(Code::kInvalidArgument, "{} has more than {} documents", name, kPolicyDocumentsMax);
   std::vector<Tree> trees;
   for (const auto& [before, part] : parts) {
     KR_TRY(Tree tree, parse_tree(std::string(before, '\n') + part, name, environment));

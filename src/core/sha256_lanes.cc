@@ -45,16 +45,16 @@ template <class Word, std::size_t Count>
 KR_AVX512 std::array<Word, 16> load_block(const char* bytes, std::size_t lane_bytes) {
   constexpr std::size_t kRowsPerLane = 16 / kLanesIn<Word>;
   std::array<Word, 16> rows;
-#pragma unroll
+#pragma GCC unroll 64
   for (std::size_t i = 0; i < rows.size(); ++i) {
     std::memcpy(&rows[i], bytes + i / kRowsPerLane % Count * lane_bytes + i % kRowsPerLane * sizeof(Word),
                 sizeof(Word));
     rows[i] = (rotated(rows[i], 8) & 0xff00ff00) | (rotated(rows[i], 24) & 0x00ff00ff);  // from big-endian
   }
-#pragma unroll
+#pragma GCC unroll 64
   for (std::size_t merged = 1; merged < kLanesIn<Word>; merged *= 2) {
     const auto deck = rows;
-#pragma unroll
+#pragma GCC unroll 64
     for (std::size_t i = 0; i < 8; ++i) {
       rows[2 * i] = interleaved<0>(deck[i], deck[i + 8], std::make_index_sequence<kLanesIn<Word>>());
       rows[2 * i + 1] = interleaved<1>(deck[i], deck[i + 8], std::make_index_sequence<kLanesIn<Word>>());
@@ -68,7 +68,7 @@ KR_AVX512 std::array<Word, 16> load_block(const char* bytes, std::size_t lane_by
 template <class Word>
 KR_AVX512 void hash_block(std::array<Word, 8>& state, std::array<Word, 16> schedule) {
   auto working = state;
-#pragma unroll
+#pragma GCC unroll 64
   for (std::size_t t = 0; t < kConstants.size(); ++t) {
     Word& w = schedule[t % 16];
     if (t >= 16) {
@@ -109,7 +109,7 @@ struct Chain {
 
 Chain chain_of(const Sha256State& state) {
   const auto [a, b, c, d, e, f, g, h] = state;
-  return {.abef = {f, e, b, a}, .cdgh = {h, g, d, c}, .schedule = {}};
+  return {.abef = Quad{f, e, b, a}, .cdgh = Quad{h, g, d, c}, .schedule = {}};
 }
 
 Sha256State state_of(const Chain& chain) {
@@ -142,12 +142,12 @@ KR_SHA [[gnu::flatten]] void hash_pair(Sha256State& first, Sha256State& second, 
   std::array chains = {chain_of(first), chain_of(second)};
   for (std::size_t at = 0; at < lane_bytes; at += 64) {
     const std::array before = chains;
-#pragma unroll
+#pragma GCC unroll 64
     for (std::size_t step = 0; step < kConstants.size() / 4; ++step) {
       four_rounds(chains[0], bytes + at, step);
       four_rounds(chains[1], bytes + lane_bytes + at, step);
     }
-#pragma unroll
+#pragma GCC unroll 64
     for (std::size_t i = 0; i < chains.size(); ++i) {
       chains[i].abef += before[i].abef;
       chains[i].cdgh += before[i].cdgh;

@@ -48,9 +48,11 @@ Result<std::unique_ptr<Tls>> Tls::make(const TlsClient& client, int fd, const st
   SSL_set_verify(ssl, SSL_get_verify_mode(ssl), may_be_agent ? openssl::check_server_or_agent : openssl::check_server);
   SSL_set_connect_state(ssl);
   // Names are sent, so that a server with several certificates shows the right one; addresses never are (RFC 6066 §3).
-  const bool named = config::is_address(name) ? X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), name.c_str()) == 1
-                                              : SSL_set1_host(ssl, name.c_str()) == 1 &&
-                                                    SSL_set_tlsext_host_name(ssl, name.c_str()) == 1;  // NOLINT
+  const bool named = config::is_address(name)
+                         ? X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), name.c_str()) == 1
+                         : SSL_set1_host(ssl, name.c_str()) == 1 &&
+                               SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,
+                                        const_cast<char*>(name.c_str())) == 1;
   if (!named) return fail(Code::kInvalidArgument, "TLS: invalid server name \"{}\"", name);
   KR_CHECK(tls->attach(fd));
   tls->session_key_ = host;

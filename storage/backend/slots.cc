@@ -34,7 +34,7 @@ std::vector<std::string> levels_of(const std::string& repository) {
 }  // namespace
 
 struct Slots::State {
-  State(std::size_t width, const Clock& ticks) : width_max(width), clock(ticks), width(width) {}
+  State(std::size_t slots, const Clock& ticks) : width_max(slots), clock(ticks), width(slots) {}
 
   // All methods require the mutex.
   void grow() {

@@ -12,8 +12,6 @@
 namespace kraken::tools {
 namespace {
 
-using offline::Finding;
-
 struct FindingRow {
   std::string content{}, origin{}, what{};
   std::uint64_t bytes = 0;
@@ -36,7 +34,7 @@ class OfflineOutput final : public offline::Listener {
  public:
   explicit OfflineOutput(Printer& out) : out_(out) {}
 
-  void found(const Finding& one) override {
+  void found(const offline::Finding& one) override {
     ++counts_[one.kind];
     FindingRow row{one.digest.hex(), one.label, std::string(name(one.kind)), one.bytes, one.from};
     if (one.repair) row.repaired = *one.repair ? "OK" : one.repair->error().detail;
@@ -78,7 +76,7 @@ class OfflineOutput final : public offline::Listener {
 
  private:
   Printer& out_;
-  std::map<Finding::Kind, std::size_t> counts_;
+  std::map<offline::Finding::Kind, std::size_t> counts_;
   std::vector<FindingRow> findings_;
   std::vector<std::string> lost_;
 };

@@ -71,7 +71,7 @@ struct PullExplanation {
   double lookup_seconds = 0;
   std::uint64_t agents_known = 0, agents_asked = 0;
   std::vector<admin::AgentPull> pulls{};
-  health::Strings unanswered{}, incomplete{};
+  admin::Strings unanswered{}, incomplete{};
   void fields(this auto& s, auto each) {
     KR_REQUIRED(image, digest, resolved_by, lookup_seconds, agents_known, agents_asked, pulls, verdict, unanswered)
     KR_REQUIRED(incomplete)

@@ -51,7 +51,7 @@ struct StartArguments {
   }
 };
 
-struct PreheatStatusArguments {
+struct StatusArguments {
   std::string id;
   bool watch = false;
 
@@ -159,7 +159,7 @@ Outcome start(const StartArguments& arguments, const AdminSession& session, Prin
   return outcome;
 }
 
-Outcome status(const PreheatStatusArguments& arguments, const AdminSession& session, const Printer& out) {
+Outcome status(const StatusArguments& arguments, const AdminSession& session, const Printer& out) {
   KR_TRY(Job job, session.call(api::kPreheat.get({arguments.id})));
   if (arguments.watch) KR_CHECK(follow(session, job, out));
   return jobs_outcome(session, "preheat_status", {job});

@@ -20,10 +20,10 @@ void sleep_unless_stopped(Duration time, const std::stop_token& stop) {
 void follow_readiness(const node::Node& node, const std::stop_token& stop) {
   constexpr Duration kLook = std::chrono::milliseconds(100);
   constexpr Duration kLookWhenReady = std::chrono::seconds(1);  // each look wakes the group loop
-  constexpr Duration kPatience = std::chrono::seconds(1);
+  constexpr Duration kNarrationDelay = std::chrono::seconds(1);
   bool ready = false;
   std::string refuses;  // pushes, and why, though it is ready
-  MonotonicTime tell = system_clock().monotonic() + kPatience;
+  MonotonicTime tell = system_clock().monotonic() + kNarrationDelay;
   while (!stop.stop_requested()) {
     const std::string waits_for = node.not_ready();
     const MonotonicTime now = system_clock().monotonic();
@@ -34,7 +34,7 @@ void follow_readiness(const node::Node& node, const std::stop_token& stop) {
         log::warn("node.takes_no_pushes", "label={} why=\"{}\"", node.label(), refuses);
       if (!ready || refuses != before)
         tell_service_manager(refuses.empty() ? "STATUS=ready" : "STATUS=ready, but " + refuses);
-      tell = now + kPatience;
+      tell = now + kNarrationDelay;
     } else if (now >= tell) {
       tell_waiting(node.label(), waits_for);
       tell = now + kWaitRepeat;

@@ -73,7 +73,7 @@ Outcome show_garbage(AdminSession& cluster) {
   return value_of(*status, text);
 }
 
-std::string list_of(const health::Strings& names) { return fmt::to_string(fmt::join(names, ", ")); }
+std::string list_of(const admin::Strings& names) { return fmt::to_string(fmt::join(names, ", ")); }
 
 /// Who holds it, a line each.
 std::string needs_of(const admin::BlobExplanation& blob) {

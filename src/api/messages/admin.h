@@ -7,6 +7,8 @@
 
 namespace kraken::admin {
 
+using health::Strings;
+
 struct AgentPresence {
   double heard_s = 0, uptime_s = 0;
   void fields(this auto& s, auto each) { KR_REQUIRED(heard_s, uptime_s) }
@@ -28,7 +30,7 @@ struct NodeEvent {
 
 struct Events {
   std::vector<NodeEvent> events{};
-  health::Strings unanswered{};
+  Strings unanswered{};
   void fields(this auto& s, auto each) { KR_REQUIRED(unanswered, events) }
 };
 
@@ -42,7 +44,7 @@ struct NodeCheck {
 
 struct Checks {
   std::vector<NodeCheck> nodes{};
-  health::Strings unanswered{};
+  Strings unanswered{};
   void fields(this auto& s, auto each) { KR_REQUIRED(unanswered, nodes) }
 };
 
@@ -62,11 +64,11 @@ struct AgentPull {
 struct Pulls {
   std::uint64_t agents = 0, asked = 0;  // of the running agents that have pulled the image
   std::vector<AgentPull> pulls{};
-  health::Strings unanswered{};
+  Strings unanswered{};
   std::string digest{}, resolved_by{};
   double lookup_seconds = 0;
-  std::string upstream{};        // the backend that the nodes have recently fetched from
-  health::Strings incomplete{};  // as in teams::Whereabouts
+  std::string upstream{};  // the backend that the nodes have recently fetched from
+  Strings incomplete{};    // as in teams::Whereabouts
   void fields(this auto& s, auto each) {
     KR_REQUIRED(unanswered, agents, pulls, asked) KR_SPARSE(digest, resolved_by, lookup_seconds, upstream, incomplete)
   }
@@ -85,7 +87,7 @@ struct Fetches {
 
 struct SwarmLook {
   std::uint64_t agents = 0;
-  health::Strings unanswered{};
+  Strings unanswered{};
   std::vector<RawJson> hosts{};
   void fields(this auto& s, auto each) { KR_REQUIRED(agents, unanswered, hosts) }
 };

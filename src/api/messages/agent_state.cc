@@ -18,7 +18,7 @@ bool has_stopped(const AgentStatus& agent) { return agent.state == agent_state::
 bool replaces(const AgentStatus& one, const AgentStatus& other) {
   if (!has_stopped(one) || !has_stopped(other)) return one.heard_s < other.heard_s;
   return one.version.empty() == other.version.empty() ? one.node < other.node : other.version.empty();
-}  // namespace kraken::health
+}
 
 /// REQUIRES: they have one name, and are ordered by address.
 Records one_for_each_host(std::span<AgentStatus* const> namesakes) {

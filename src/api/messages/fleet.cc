@@ -8,7 +8,7 @@ Fleet Fleet::of(std::vector<FleetAgent> records, bool is_full) {
   Fleet fleet{.is_full = is_full};
   for (FleetAgent& agent : records) (agent.is_absent() ? fleet.absent : fleet.agents).push_back(std::move(agent));
   return fleet;
-}  // namespace kraken::health
+}
 
 std::vector<std::string> Fleet::missing() const {
   constexpr std::size_t kBytesMax = 8 << 10;
@@ -40,6 +40,6 @@ std::vector<std::string> shorten_missing(std::vector<std::string> titles, std::s
 
 namespace kraken {
 
-KR_MESSAGES(Fleet, AgentNames, AgentList, api::AgentAddresses)
+KR_MESSAGES(health::Fleet, health::AgentNames, health::AgentList, api::AgentAddresses)
 
 }  // namespace kraken

@@ -25,14 +25,14 @@ struct GcStatus {
 /// A manifest that references a blob, and what references the manifest.
 struct BlobReference {
   std::string repository{}, manifest{};
-  health::Strings tags{}, indexes{};
+  Strings tags{}, indexes{};
   void fields(this auto& s, auto each) { KR_REQUIRED(repository, manifest, tags, indexes) }
 };
 
 struct BlobExplanation {
   std::string digest{}, state{};
   std::uint64_t bytes = 0;
-  health::Strings holders{}, backends{}, deleted_from{};
+  Strings holders{}, backends{}, deleted_from{};
   std::vector<BlobReference> needed_by{};
   bool more = false;                  // than `needed_by` lists
   double pushed_until_s = 0;          // a push protects it for so long

@@ -26,7 +26,7 @@ Result<Order> order_named(std::string_view name) {
   if (name == "cache") return +[](Agent a, Agent b) { return a.cache_bytes > b.cache_bytes; };
   if (name == "report") return +[](Agent a, Agent b) { return a.heard_s > b.heard_s; };
   return fail(Code::kInvalidArgument, "invalid sort: expected state, name, version, zone, cache or report");
-}  // namespace kraken::health
+}
 
 Result<std::set<std::string_view>> states_named(std::string_view names) {
   std::set<std::string_view> states;

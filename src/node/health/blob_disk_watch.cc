@@ -67,6 +67,6 @@ net::Worker watch_blob_disk(const blob::Store& store, net::FilePool& pool, group
   return {.name = "node.blob_disk",
           .step = [watch = std::make_shared<BlobDiskWatch>(store, pool, groups)] { return watch->step(); },
           .every = std::chrono::seconds(2)};
-}  // namespace kraken::health
+}
 
 }  // namespace kraken::health

@@ -31,7 +31,7 @@ void merge_view(ShardStatus& shard, const ShardView& view) {
   }
   shard.term = std::max(shard.term, view.term);
   shard.commit = std::max(shard.commit, view.commit);
-}  // namespace kraken::health
+}
 
 void merge_shards(ClusterStatus& status) {
   std::map<std::uint64_t, ShardStatus> shards;

@@ -30,7 +30,7 @@ net::Task<admin::Events> latest_events(bool of_this_node, const StatusDeps& deps
   admin::Events all{.unanswered = answers.unanswered()};
   for (auto& [time, event] : by_time) all.events.push_back(std::move(event));
   co_return all;
-}  // namespace kraken::health
+}
 
 net::Task<void> commit_and_read(const StatusDeps& deps) {
   if (const std::string why = deps.condition().not_ready.text; !why.empty())
@@ -43,19 +43,19 @@ net::Task<void> commit_and_read(const StatusDeps& deps) {
   co_return Result<>();
 }
 
-net::Task<Checks> own_check(const StatusDeps& deps) {
+net::Task<admin::Checks> own_check(const StatusDeps& deps) {
   const MonotonicTime start = system_clock().monotonic();
   const auto done = co_await net::with_deadline(std::chrono::seconds(4), commit_and_read(deps), "commit and read");
   const double took = in_seconds(system_clock().monotonic() - start);
-  co_return Checks{.nodes = {{deps.self, done.has_value(), done ? "" : done.error().detail, took}}};
+  co_return admin::Checks{.nodes = {{deps.self, done.has_value(), done ? "" : done.error().detail, took}}};
 }
 
-net::Task<Checks> all_checks(const StatusDeps& deps) {
+net::Task<admin::Checks> all_checks(const StatusDeps& deps) {
   KR_CO_TRY(const auto answers, co_await deps.nodes->call_all(api::kStatus.check_node(), own_check(deps)));
-  Checks all;
-  for (const Checks& node : answers.values) std::ranges::copy(node.nodes, std::back_inserter(all.nodes));
+  admin::Checks all;
+  for (const admin::Checks& node : answers.values) std::ranges::copy(node.nodes, std::back_inserter(all.nodes));
   for (const auto& [label, error] : answers.errors) all.nodes.push_back({label, false, error.detail});
-  std::ranges::sort(all.nodes, {}, &NodeCheck::node);
+  std::ranges::sort(all.nodes, {}, &admin::NodeCheck::node);
   co_return all;
 }
 

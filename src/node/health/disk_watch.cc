@@ -26,7 +26,7 @@ std::uint64_t metadata_bytes(const std::filesystem::path& directory) {
       bytes += static_cast<std::uint64_t>(entry.st_size);
   }
   return bytes;
-}  // namespace kraken::health
+}
 
 }  // namespace
 

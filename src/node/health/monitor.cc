@@ -26,6 +26,6 @@ void add_monitor(net::WorkerScope& scope, const StatusDeps& deps) {
   add({.name = "monitor.problems",
        .step = net::blocking_step(*deps.pool, [&deps] { measure(deps); }),
        .every = kCheckInterval});
-}  // namespace kraken::health
+}
 
 }  // namespace kraken::health

@@ -33,7 +33,7 @@ constexpr Duration kCutFor = std::chrono::seconds(2);
 std::optional<std::uint64_t> milliseconds(Duration duration) {
   if (duration == Duration::max()) return std::nullopt;
   return std::max(duration, Duration::zero()) / std::chrono::milliseconds(1);
-}  // namespace kraken::health
+}
 
 DiskStatus disk_status(const vitals::Disk& disk, const DiskWatch& watch) {
   DiskStatus out{.path = disk.path,

@@ -16,7 +16,7 @@ constexpr double kSeen = 10;
 
 void add(std::string& list, const std::string& one, const char* between = ", ") {
   list += (list.empty() ? "" : between) + one;
-}  // namespace kraken::health
+}
 
 struct Held {
   std::string why;  // empty: by nothing

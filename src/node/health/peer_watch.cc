@@ -39,7 +39,7 @@ net::Task<void> probe_port(std::string host, std::uint16_t port, PeerProbe& prob
     probe.failed.error = colon == std::string::npos ? detail : detail.substr(colon + 2);
   }
   co_return Result<>();
-}  // namespace kraken::health
+}
 
 net::Task<void> fetch_summary(const StatusDeps& deps, std::string label, std::string agents, PeerProbe& probe) {
   auto request = deps.nodes->call(std::move(label), api::kStatus.peer({agents}));
@@ -89,8 +89,8 @@ void compare_clocks(const std::multimap<double, std::string>& offsets, std::vect
 
 }  // namespace
 
-PeerSummary peer_summary(const StatusDeps& deps, const std::string& agents) {
-  PeerSummary summary{std::string(build_version()), unix_seconds(), deps.is_listening(), deps.settings()};
+admin::PeerSummary peer_summary(const StatusDeps& deps, const std::string& agents) {
+  admin::PeerSummary summary{std::string(build_version()), unix_seconds(), deps.is_listening(), deps.settings()};
   if (agents.empty()) return summary;
   const std::string wanted = "," + agents + ",";
   for (const AgentSeen& agent : agents_seen(deps))
@@ -114,7 +114,7 @@ net::Task<void> PeerWatch::check(const StatusDeps& deps) {
   auto failed_before = std::exchange(last_failed_, {});
   SettingsByNode settings{{deps.self, deps.settings()}};
   std::multimap<double, std::string> offsets{{0.0, deps.self}};
-  std::multimap<std::string, AgentPresence> running;
+  std::multimap<std::string, admin::AgentPresence> running;
   running.merge(peer_summary(deps, suspects).agents);
   for (auto& [label, probe] : probes) {
     if (probe.summary) running.merge(probe.summary->agents);

@@ -26,6 +26,6 @@ void ProblemHistory::update(std::vector<Problem>& current) {
                    fmt::format("{} ended after {}", key.first, human_duration(in_seconds(now - onset.first_seen))));
     log::info("problem.resolved", "code={} subject=\"{}\"", key.first, key.second);
   }
-}  // namespace kraken::health
+}
 
 }  // namespace kraken::health

@@ -19,7 +19,7 @@ constexpr const char* kAllBlobs = "blobs";
 
 auto same_as(const Problem& one) {
   return [&one](const Problem& other) { return one.code == other.code && one.subject == other.subject; };
-}  // namespace kraken::health
+}
 
 auto of_kind(ProblemCode code) {
   return [code](const Problem& problem) { return problem.is(code); };

@@ -12,7 +12,7 @@ namespace {
 net::Task<void> answer(http::Exchange& exchange, Result<> state, std::string note = {}) {
   if (!state) return api::failure({Code::kUnavailable, state.error().detail + "\n"});
   return api::reply_text(exchange, note.empty() ? "OK\n" : "OK\n" + note + "\n");
-}  // namespace kraken::health
+}
 
 /// Without the series of tokens, and of teams whose names the caller may not list.
 std::string visible_series(const http::RequestHead& head, std::string page) {
@@ -49,4 +49,4 @@ void add_process_routes(http::Router& router, Health health) {
   router.add(api::kProbes.metrics, [measure = health.measure](http::Exchange& exchange) { return metrics_page(exchange, measure); });
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::health

@@ -10,7 +10,7 @@ bool is_outage(const Problem& problem) {
   constexpr ProblemCode kOutages[] = {kNoLeader,   kNoPushes, kNotReady, kDown,    kLinkCut,
                                       kPortClosed, kRefused,  kFenced,   kBackend, kSlowDisk};
   return std::ranges::any_of(kOutages, [&problem](ProblemCode code) { return problem.is(code); });
-}  // namespace kraken::health
+}
 
 }  // namespace
 

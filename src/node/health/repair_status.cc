@@ -16,7 +16,7 @@ HashingStatus hashing_status(const blobs::HashScrubber::Status& hashing) {
           .files = hashing.files,
           .corrupt = hashing.corrupt,
           .unreadable = hashing.unreadable};
-}  // namespace kraken::health
+}
 
 ScrubStatus scrub_status(const blobs::ScrubberStatus& scrub) {
   return {scrub.running, scrub.rounds,  scrub.files,   scrub.orphans,

@@ -25,7 +25,7 @@ void add_coverage(Savings& savings, const std::vector<NodeStatus>& nodes) {
   if (!silent.empty()) gaps.push_back(fmt::format("without the share of {}", fmt::join(silent, ", ")));
   if (caches > 0) gaps.push_back(fmt::format("without the cache hits of outdated agents or nodes ({} hosts)", caches));
   savings.partial = fmt::format("{}", fmt::join(gaps, ", and "));
-}  // namespace kraken::health
+}
 
 }  // namespace
 

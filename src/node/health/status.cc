@@ -45,7 +45,7 @@ net::Task<ClusterStatus> look(const StatusDeps& deps) {
   out.backup = RawJson{deps.backup->status()};
   out.rollout = rollout;
   co_return out;
-}  // namespace kraken::health
+}
 
 /// While a leader hands over, nobody knows one for some milliseconds. That is no outage, and must page nobody.
 net::Task<ClusterStatus> whole_status(bool is_brief, const StatusDeps& deps) {

@@ -30,13 +30,13 @@ SwarmHost host_of(std::string name, agent::SwarmSample sample) {
   });
   sample.torrents.resize(std::min(sample.torrents.size(), kTorrentsMax));
   return {std::move(name), std::move(sample.peer_id), std::move(sample.ip), std::move(sample.torrents)};
-}  // namespace kraken::health
+}
 
 }  // namespace
 
-net::Task<SwarmLook> look_here(const StatusDeps& deps) {
+net::Task<admin::SwarmLook> look_here(const StatusDeps& deps) {
   std::vector<AgentSeen> agents = agents_seen(deps);
-  SwarmLook look{.agents = agents.size()};
+  admin::SwarmLook look{.agents = agents.size()};
   agents.resize(std::min(agents.size(), kAskedMax));
   auto call = api::kAgentApi.swarm({});
   call.limits.response_bytes = kAnswerBytesMax;
@@ -54,11 +54,11 @@ net::Task<SwarmLook> look_here(const StatusDeps& deps) {
   co_return look;
 }
 
-net::Task<SwarmLook> look_everywhere(const StatusDeps& deps) {
+net::Task<admin::SwarmLook> look_everywhere(const StatusDeps& deps) {
   KR_CO_TRY(auto answers,
             co_await deps.nodes->call_all(api::kStatus.node_swarm(), look_here(deps), {.with_leaving = true}));
-  SwarmLook look{.unanswered = answers.unanswered()};
-  for (SwarmLook& node : answers.values) {
+  admin::SwarmLook look{.unanswered = answers.unanswered()};
+  for (admin::SwarmLook& node : answers.values) {
     look.agents += node.agents;
     std::ranges::move(node.unanswered, std::back_inserter(look.unanswered));
     std::ranges::move(node.hosts, std::back_inserter(look.hosts));

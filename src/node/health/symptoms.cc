@@ -13,7 +13,7 @@ constexpr double kBlockedSecondsMin = 20;  // an agent notices sooner that a res
 std::string failure_text(const Outcomes& outcomes, std::string_view what) {
   return fmt::format("{} of {} recent {} failed, including on {}; the commonest error is: {}", outcomes.failed,
                      outcomes.ok + outcomes.failed, what, fmt::join(outcomes.hosts, ", "), outcomes.commonest_error());
-}  // namespace kraken::health
+}
 
 }  // namespace
 
@@ -65,7 +65,7 @@ std::set<std::string> suspect_peers(const std::vector<AgentSeen>& agents) {
 }
 
 std::optional<Problem> blocked_peers(const std::vector<AgentSeen>& agents,
-                                     const std::multimap<std::string, AgentPresence>& running) {
+                                     const std::multimap<std::string, admin::AgentPresence>& running) {
   for (const AgentSeen& agent : agents) {
     const double report_age = in_seconds(agent.heard);
     if (!agent.health || AgentStatus{.heard_s = report_age}.is_overdue()) continue;

@@ -10,7 +10,7 @@ TaskWatch::TaskWatch() {
   using enum metadata::state::TaskKind;
   for (const auto kind : {kCopy, kWriteBackBlob, kWriteBackTag, kDeleteBackendTag, kReplicateTag, kNotify, kCollect})
     backlogs_.by_kind.try_emplace(std::string(metadata::state::name(kind)));
-}  // namespace kraken::health
+}
 
 net::Task<void> TaskWatch::check(const StatusDeps& deps) {
   TaskBacklogs found;

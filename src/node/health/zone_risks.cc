@@ -29,6 +29,6 @@ std::vector<std::string> zone_risks(const std::map<std::string, std::string>& zo
                                   fmt::join(labels, ", "), fmt::join(losses, " and ")));
   }
   return risks;
-}  // namespace kraken::health
+}
 
 }  // namespace kraken::health

@@ -15,7 +15,7 @@ constexpr std::size_t kBufferBytes = 256 << 10;
 
 Result<> check_call(int result, std::string_view action, const fs::path& path) {
   return result == 0 ? Result<>() : fail_errno(errno, fmt::format("{} {}", action, path.string()));
-}  // namespace kraken::offline
+}
 
 Result<> read_verified(const fs::path& path, const Digest& digest, std::optional<int> copy_to) {
   KR_TRY(const UniqueFd source, file::open(path, O_RDONLY | O_NONBLOCK));

@@ -20,7 +20,7 @@ std::string_view name_in(std::string_view key) {
   if (shard == std::string_view::npos) return key;
   const std::size_t space = key.find(' ', shard + 1);
   return space == std::string_view::npos ? std::string_view{} : key.substr(space + 1);
-}  // namespace kraken::offline
+}
 
 Described describe_row(kv::Family family, std::string_view key, std::string_view value) {
   std::optional<Described> own;
@@ -129,4 +129,4 @@ std::string vote_json(const Vote& vote) {
          "\n";
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::offline

@@ -122,6 +122,6 @@ Result<ShardCheck> check_shard(const kv::View& view, kv::ShardId shard, const st
     KR_TRY(store, blob::read_store_id(blobs));
   }
   return ReferenceChecker(view, shards, shard, blobs, store).run();
-}  // namespace kraken::offline
+}
 
 }  // namespace kraken::offline

@@ -87,6 +87,6 @@ Result<FileCheck> check_files(const kv::View& view, const fs::path& blobs, const
       checker.result.next = static_cast<std::uint16_t>(prefix + 1);
   }
   return std::move(checker.result);
-}  // namespace kraken::offline
+}
 
 }  // namespace kraken::offline

@@ -21,7 +21,7 @@ std::string name_of(const std::optional<group::SystemState>& system, raft::Repli
     if (const auto* row = system->member(raft::member_of(replica)); row != nullptr) return row->label;
   }
   return fmt::format("replica {}/{}", raft::member_of(replica), raft::sequence_of(replica));
-}  // namespace kraken::offline
+}
 
 std::string names_of(const std::optional<group::SystemState>& system, const std::vector<raft::ReplicaId>& replicas) {
   std::string out;
@@ -208,4 +208,4 @@ Result<std::string> node_incarnation(const kv::View& view) {
   return loaded.identity ? loaded.identity->incarnation.hex() : std::string{};
 }
 
-}  // namespace kraken::admin
+}  // namespace kraken::offline

@@ -23,7 +23,7 @@ Result<std::optional<T>> number(const InspectParameters& parameter, const std::s
   const auto value = parse_number<T>(text);
   if (!value) return fail(Code::kInvalidArgument, "{} is not a number: {}", name, text);
   return value;
-}  // namespace kraken::offline
+}
 
 Result<KeyBound> parse_bound(const std::string& text) {
   if (!text.starts_with("0x") && !text.starts_with("0X")) return KeyBound{.name = text};

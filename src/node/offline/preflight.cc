@@ -30,7 +30,7 @@ void add_with_sides(const config::Backend& entry, std::vector<const config::Back
   entries.push_back(&entry);
   if (const auto* const shadow = std::get_if<config::ShadowBackend>(&entry.settings))
     for (const config::Backend& side : shadow->sides) add_with_sides(side, entries);
-}  // namespace kraken::offline
+}
 
 std::vector<const config::Backend*> backend_entries_of(const config::NodeConfig& node) {
   std::vector<const config::Backend*> entries;

@@ -21,7 +21,7 @@ Result<Records::Rows> scan(const kv::View& view, kv::ShardId shard) {
     return true;
   }));
   return rows;
-}  // namespace kraken::offline
+}
 
 }  // namespace
 

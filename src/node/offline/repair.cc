@@ -162,7 +162,7 @@ std::optional<Owner> owner_of(const StoppedNode& node, const std::vector<Stopped
   for (const fs::path& hint : hints)
     if (const auto owner = service_user(hint)) return owner;
   return std::nullopt;
-}  // namespace kraken::offline
+}
 
 Result<> check_arguments(const std::vector<StoppedNode>& nodes, Listener& listener) {
   if (std::ranges::all_of(nodes, &fs::path::empty, &StoppedNode::metadata))

@@ -22,7 +22,7 @@ Result<StoppedNode> parse_stopped_node(std::string_view text);
 
 struct Finding {
   enum class Kind : std::uint8_t {
-    health::kMissing,
+    kMissing,
     kWrongSize,
     kCorrupt,
     // A running node resolves the rest.

@@ -163,7 +163,7 @@ std::vector<PulledTag> PullNotes::take(ShardId shard) {
   if (waiting == waiting_.end()) return {};
   std::vector<PulledTag>& all = waiting->second;
   const auto first = all.end() - static_cast<std::ptrdiff_t>(std::min(all.size(), kPulledMax));
-  std::vector<PulledTag> taken(std::move_iterator(first), std::move_iterator(all.end()));
+  std::vector<PulledTag> taken(std::make_move_iterator(first), std::make_move_iterator(all.end()));
   all.erase(first, all.end());
   if (all.empty()) waiting_.erase(waiting);
   return taken;

@@ -23,7 +23,7 @@ using metadata::ShardId;
 using metadata::state::NamedTag;
 
 constexpr std::uint32_t kRetentionPage = 500;
-constexpr std::uint32_t kRemovalsAtOnce = 256;
+constexpr std::uint32_t kTagsPerStep = 256;
 /// Of a repository's tags so many may go unasked, even where they are most of them.
 constexpr std::size_t kFew = 10;
 
@@ -131,7 +131,7 @@ net::Task<void> Retention::execute(jobs::Run& run, ShardId shard, bool is_schedu
   });
   for (std::span<const Going> left = found.going; !left.empty();) {
     KR_CO_CHECK(co_await throttle_.end_step(step));
-    step = throttle_.begin_step(kRemovalsAtOnce);
+    step = throttle_.begin_step(kTagsPerStep);
     KR_CO_CHECK(run.check());
     if (is_scheduled && rules_() != rules)  // The plan may have seen a protection end, but not its review begin.
       co_return fail(Code::kUnavailable, "the rules changed meanwhile, so this shard is planned again later");

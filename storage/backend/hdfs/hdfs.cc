@@ -116,14 +116,14 @@ net::Task<hdfs_json::Listing> Hdfs::listing(std::string folder, std::string afte
 }
 
 net::Task<std::vector<std::string>> Hdfs::list(std::string prefix, std::size_t limit) {
-  struct Place {
+  struct Directory {
     std::string folder;
     std::string after;
   };
   std::vector<std::string> keys;
-  std::vector<Place> left{{prefix, ""}};
+  std::vector<Directory> left{{prefix, ""}};
   for (ListingBounds bounds(ListingBounds::Limits{.items = kWalkedMax}); !left.empty() && keys.size() < limit;) {
-    const Place place = std::move(left.back());
+    const Directory place = std::move(left.back());
     left.pop_back();
     KR_CO_TRY(const hdfs_json::Listing found, co_await listing(place.folder, place.after));
     if (!found.next.empty()) left.push_back({place.folder, found.next});

@@ -9,6 +9,6 @@ http::Answer spoken_error(const http::Operation& head, const Error& error) {
     answer.body = error.detail;
   }
   return answer;
-}  // namespace kraken::admin
+}
 
 }  // namespace kraken::admin

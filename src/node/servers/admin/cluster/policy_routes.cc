@@ -25,7 +25,7 @@ bool is_backend(const config::NodeConfig& config, const std::string& host) {
   return std::ranges::any_of(config.backends, stands_for_it) ||
          std::ranges::any_of(config.origin.backends, stands_for_it) ||
          std::ranges::any_of(config.build_index.backends, stands_for_it);
-}  // namespace kraken::admin
+}
 
 void record(const policy::ApplyResult& result, const policy::Author& author) {
   std::set<std::string_view> documents;

@@ -6,9 +6,11 @@
 #include "src/node/metadata/client.h"
 #include "src/node/policy/live.h"
 
-namespace kraken::admin {
+namespace kraken::health {
+struct StatusDeps;
+}
 
-struct health::StatusDeps;
+namespace kraken::admin {
 
 /// All outlive the server.
 struct PolicyDeps {

@@ -39,7 +39,7 @@ std::string text_of(const Cursor& cursor) {
   std::string out;
   for (const auto& [label, place] : cursor) out += fmt::format("{}{}={}.{}", out.empty() ? "" : ",", label, place.request, place.event);
   return out;
-}  // namespace kraken::admin
+}
 
 Cursor cursor_of(std::string_view text) {
   Cursor cursor;
@@ -60,7 +60,7 @@ net::Task<NodeRepairStart> node_begin(Shared deps, api::Repair::NodeStart start)
 
 net::Task<NodeRepairProgress> node_progress(Shared deps, api::Repair::Progress from) {
   KR_CO_TRY(const upkeep::RepairProgress at, co_await deps->repair->progress(from.request, from.after, from.origin, kEventsMax));
-  NodeRepairProgress out{work_of(at.status), deps->cluster->self, at.next};
+  NodeRepairProgress out{health::work_of(at.status), deps->cluster->self, at.next};
   for (const upkeep::RepairEvent& event : at.events) out.events.push_back({event.origin, event.digest.hex(), event.deleted ? "deleted" : "repaired", event.error});
   for (const metadata::ShardId shard : at.led) out.led.insert(shard.value());
   for (const metadata::ShardId shard : at.pending) out.pending.insert(shard.value());

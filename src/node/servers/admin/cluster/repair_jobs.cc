@@ -50,7 +50,7 @@ net::Task<backup::ScrubResult> scrub_nodes(SharedRepairDeps deps, jobs::Run& run
   const health::StatusDeps& cluster = *deps->cluster;
   backup::ScrubResult result;
   std::vector<NodeScrub> running;
-  health::Strings failures;
+  Strings failures;
   for (const peers::Member& member : cluster.nodes->members()) {
     result.nodes += member.leaves ? 0 : 1;
     if (member.leaves || run.record.dry_run) continue;
@@ -73,7 +73,7 @@ net::Task<backup::ScrubResult> scrub_nodes(SharedRepairDeps deps, jobs::Run& run
     co_return fail(Code::kCorrupt, "{} files or directories are unreadable; the nodes log them as blobs.scrub_skipped",
                    result.unreadable);
   co_return result;
-}  // namespace kraken::admin
+}
 
 }  // namespace
 

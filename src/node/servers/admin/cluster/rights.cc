@@ -28,10 +28,10 @@ using SharedRights = std::shared_ptr<const RightsDeps>;
 
 net::Task<std::shared_ptr<const policy::Snapshot>> current_rights(SharedRights deps) {
   return deps->policy->current({std::string(metadata::kRightsPrefix)});
-}  // namespace kraken::admin
+}
 
 net::Task<Saved> behind(SharedRights deps) {
-  const StatusDeps& cluster = *deps->cluster;
+  const health::StatusDeps& cluster = *deps->cluster;
   KR_CO_TRY(const Strings nodes, co_await access::wait_until_applied(*cluster.nodes, *deps->metadata, *cluster.followed,
                                                                      std::string(metadata::kRightsPrefix)));
   co_return Saved{nodes};
@@ -74,7 +74,7 @@ net::Task<Saved> revoke_certificate(SharedRights deps, Permissions::Certificate 
   const auto& [name, key, accepts_unknown] = request;
   std::string warning;
   if (key.empty() && name.starts_with("agent/")) {
-    KR_CO_TRY(const Fleet fleet, co_await deps->cluster->fleet->list());
+    KR_CO_TRY(const health::Fleet fleet, co_await deps->cluster->fleet->list());
     KR_CO_TRY(warning, peers::check_revocation(fleet, name.substr(name.find('/') + 1)));
   }
   const std::string role = name.substr(0, name.find('/'));

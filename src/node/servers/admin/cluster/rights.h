@@ -11,9 +11,11 @@
 #include "src/node/metadata/client.h"
 #include "src/node/policy/live.h"
 
-namespace kraken::admin {
+namespace kraken::health {
+struct StatusDeps;
+}
 
-struct health::StatusDeps;
+namespace kraken::admin {
 
 struct RightsDeps {
   metadata::Client* metadata = nullptr;

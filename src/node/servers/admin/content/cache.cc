@@ -47,6 +47,6 @@ void add_cache_routes(http::Router& router, catalog::Catalog& catalog, blobs::Se
   serve(api::kCache.drop, &CacheRoutes::drop);
   serve(api::kCache.pin, &CacheRoutes::pin);
   serve(api::kCache.unpin, &CacheRoutes::unpin);
-}  // namespace kraken::admin
+}
 
 }  // namespace kraken::admin

@@ -36,7 +36,7 @@ Result<std::uint32_t> limit_of(const Search& search) {
   if (search.limit == 0 || search.limit > kPageMax)
     return fail(Code::kInvalidArgument, "limit must be from 1 to {}", kPageMax);
   return static_cast<std::uint32_t>(search.limit);
-}  // namespace kraken::admin
+}
 
 bool matches(const Search& search, const std::string& name) { return lower_case(name).contains(lower_case(search.q)); }
 

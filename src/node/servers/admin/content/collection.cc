@@ -35,7 +35,7 @@ std::string why_impossible(const CollectionDeps& deps) {
     return "the cluster was recovered from quorum loss, so blob references may be missing; run `kraken repair images`";
   if (deps.is_disabled) return "gc.disabled is set";
   return "";
-}  // namespace kraken::admin
+}
 
 /// It is empty while collection goes on.
 std::string why_off(const CollectionDeps& deps) {

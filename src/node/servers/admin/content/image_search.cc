@@ -16,7 +16,7 @@ net::Task<std::set<Repository>> repositories_using(metadata::Client& client, Dig
     if (users.size() < metadata::state::kBlobUsersMax || users.back().repository == last) co_return all;
     last = users.back().repository;
   }
-}  // namespace kraken::admin
+}
 
 }  // namespace
 

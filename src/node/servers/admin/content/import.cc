@@ -29,6 +29,6 @@ void add_import_route(http::Router& router, jobs::Runner& runner, catalog::Catal
                       const backend::Backends& backends) {
   const api::Binder serve(router, ImportRoute{runner, catalog, backends});
   serve(api::kCache.import_images, &ImportRoute::start);
-}  // namespace kraken::admin
+}
 
 }  // namespace kraken::admin

@@ -25,7 +25,7 @@ Result<Repository> administered(const http::RequestHead& head, std::string_view 
   KR_TRY(Repository repository, Repository::parse(name));
   KR_CHECK(http::check_admin(head, repository.str()));
   return repository;
-}  // namespace kraken::admin
+}
 
 net::Task<api::RepositoryContent> show_repository(const Deps& deps, const http::RequestHead& head,
                                                   api::ByName request) {

@@ -13,7 +13,7 @@ net::Task<void> run(jobs::Runner& runner, const upkeep::Retention& retention, ht
   if (const std::string off = retention.why_no_run(); !off.empty()) co_return fail(Code::kUnsupported, "{}", off);
   co_return co_await jobs::serve(exchange, runner, {.kind = jobs::kRetention, .dry_run = request.dry_run},
                                  std::bind_front(&upkeep::Retention::run_now, &retention));
-}  // namespace kraken::admin
+}
 
 net::Task<void> run_for_team(jobs::Runner& runner, const upkeep::Retention& retention, http::Exchange& exchange,
                              api::Upkeep::Retain request) {

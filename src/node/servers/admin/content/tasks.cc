@@ -36,7 +36,7 @@ struct OfShard {
 void keep_oldest(std::vector<Shown>& tasks, std::size_t limit) {
   std::ranges::sort(tasks, std::greater{}, &Shown::age);
   if (tasks.size() > limit) tasks.erase(tasks.begin() + static_cast<std::ptrdiff_t>(limit), tasks.end());
-}  // namespace kraken::admin
+}
 
 /// Each push and delete leaves some for days, and nobody waits for them.
 bool is_for_later(metadata::state::TaskKind kind) {

@@ -13,7 +13,7 @@ Fleet fleet_of(const std::vector<AgentStatus>& agents) {
   records.reserve(agents.size());
   for (const AgentStatus& agent : agents) records.push_back({agent});
   return Fleet::of(settle(std::move(records)), false);
-}  // namespace kraken::health
+}
 
 Fleet mixed_fleet() {
   return fleet_of({{.name = "web-1", .address = "192.0.2.1", .version = "0.10.0", .zone = "a", .cache_bytes = 5},

@@ -20,7 +20,7 @@ json changes_by_round_trip(const json& sent) {
   const auto message = parse_message<T>(sent.dump());
   if (!message) return json::array({{{"op", message.error().detail}}});
   return json::diff(sent, json::parse(message_text(*message)));
-}  // namespace kraken::health
+}
 
 NodeStatus recorded_node() { return parse_message<NodeStatus>(recorded()["node"].dump()).value(); }
 

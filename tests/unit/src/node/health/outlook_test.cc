@@ -15,7 +15,7 @@ using testing::Not;
 
 NodeStatus healthy_node(const char* label) {
   return {.label = label, .uptime_s = 60, .up = true, .ready = true, .ring = {.epoch = 3, .settled = true}};
-}  // namespace kraken::health
+}
 
 struct State {
   std::vector<NodeStatus> nodes = {healthy_node("a"), healthy_node("b"), healthy_node("c")};

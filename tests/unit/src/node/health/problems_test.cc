@@ -12,7 +12,7 @@ using testing::HasSubstr;
 
 NodeStatus node(const char* label) {
   return {.label = label, .up = true, .ready = true, .peers = {{.label = "x", .up = true}}};
-}  // namespace kraken::health
+}
 
 ClusterStatus whole() { return {.nodes = {node("a"), node("b"), node("c")}}; }
 

@@ -26,7 +26,7 @@ TEST_F(Process, WithoutChecksItIsAliveAndReady) {
     EXPECT_EQ(200, reply.status) << path;
     EXPECT_EQ("OK\n", reply.body) << path;
   }
-}  // namespace kraken::health
+}
 
 TEST_F(Process, NotReadySaysWhatItWaitsForAndStaysAlive) {
   Health health;
@@ -63,4 +63,4 @@ TEST_F(Process, GaugesAreSetBeforeEachScrape) {
 }
 
 }  // namespace
-}  // namespace kraken::admin
+}  // namespace kraken::health

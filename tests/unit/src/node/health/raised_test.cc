@@ -15,7 +15,7 @@ Strings raised_texts() {
   Strings texts;
   for (const RaisedProblem& problem : raised_problems()) texts.push_back(problem.text);
   return texts;
-}  // namespace kraken::health
+}
 
 TEST(RaisedProblem, EndsWhenItIsResolvedOrExpiresOrItsReporterGoes) {
   kraken::test::SteppedClock clock;

@@ -12,7 +12,7 @@ Figures figures_of(const PullTotals& hour) {
   const Savings all = savings_of({.backends = {BackendStatus()}, .last_hour = hour});
   return {all.received_bytes, all.cache_bytes,    all.peer_bytes,
           all.node_bytes,     all.upstream_bytes, all.spared_bytes.value_or(UINT64_MAX)};
-}  // namespace kraken::health
+}
 
 TEST(Savings, TheSharesAddUpToWhatHostsReceived) {
   EXPECT_EQ(figures_of({.node_bytes = 10, .served_bytes = 50, .upstream_bytes = 10}), (Figures{50, 40, 0, 0, 10, 40}));

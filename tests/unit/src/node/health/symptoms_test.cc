@@ -23,7 +23,7 @@ Outcomes after(std::string_view timeline) {
     for (int i = 0; i < (second == 'O' ? 1000 : second == 'o'); ++i) window.succeeded();
   }
   return window.recent();
-}  // namespace kraken::health
+}
 
 AgentSeen agent_with(const std::string& name, const AgentHealth& health, Duration heard = {}) {
   return {name, name, "", heard, 0, std::make_shared<AgentHealth>(health)};

@@ -43,7 +43,7 @@ void fill(kv::MemoryStore& store) {
       group::found_cluster(group::Incarnation::random(), founder, 128, 3, {{.node = {.label = "origin1", .host = "h", .port = 1}, .incarnation = founder}});
   batch.put(Family::kRaft, group::system_copy_key(), group::encode(system));
   ASSERT_TRUE(store.write(batch, kv::Durability::kSynced));
-}  // namespace kraken::offline
+}
 
 class Inspect : public testing::Test {
  protected:
@@ -150,4 +150,4 @@ TEST_F(InspectRoutes, RefuseWhatMakesNoSense) {
 }
 
 }  // namespace
-}  // namespace kraken::admin
+}  // namespace kraken::offline

@@ -17,7 +17,7 @@ TEST(SpokenError, HasItsSentenceWhereStockSaysNothing) {
   const http::Answer busy = spoken_error(head, Error{Code::kUnavailable, "why"});
   EXPECT_EQ(busy.body, "why");
   EXPECT_TRUE(busy.headers.has("Retry-After"));
-}  // namespace kraken::admin
+}
 
 }  // namespace
 }  // namespace kraken::admin
