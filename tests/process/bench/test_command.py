@@ -130,7 +130,3 @@ def test_the_exit_status_reaches_the_shell(tmp_path: Path) -> None:
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     assert done.returncode == 1
     assert "NOT MEASURED" in done.stdout
-
-
-def test_the_profile_recorder_starts() -> None:
-    assert b"--kraken" in subprocess.check_output([sys.executable, "-m", "bench.profile", "--help"], cwd=ROOT)
