@@ -248,7 +248,8 @@ http::Rules Servers::rules(http::Ports ports) {
   rules.push_back(http::own_name_rule({names_, http_limits_.trusted_proxies, goes_by_address}));
   rules.push_back({is_removed, refuse_as_removed});
   rules.push_back(metadata_.admittance->rule());
-  if (runtime_.gate) std::ranges::copy(hub::for_hub_clients({runtime_.gate->rule()}), std::back_inserter(rules));
+  if (runtime_.gate)
+    std::ranges::copy(hub::for_hub_clients({metadata_.admittance->gate_rule()}), std::back_inserter(rules));
   rules.push_back(http::Rule::wait_for_turn());
   rules.push_back({expects_other_cluster, refuse_other_cluster});
   rules.push_back(registry::mirror_rule(*mirrors_));

@@ -120,6 +120,20 @@ def test_a_node_without_logins_never_serves_the_data(kraken: str) -> None:
         check_permissions(site)
 
 
+def test_a_user_is_not_denied_while_the_raise_waits(kraken: str) -> None:
+    with Archive(kraken, LOGINS) as site:
+        require_logins(site)
+        first, second, late = site.nodes
+        first.start()
+        second.start()
+        wait_for(lambda: "node.listening" in first.log_text(), 60, "the node listens")
+        anyone = ssl.create_default_context(cafile=f"{site.folder}/pki/ca.crt")
+        assert [request("GET", first.host, 15000, MANIFEST, headers=login, tls=anyone).status for login in (basic("alice"), {})] == [503, 401]
+        late.start()
+        site.wait_ready()
+        check_permissions(site)
+
+
 def test_a_rule_in_one_file_keeps_the_default_rules_from_every_node(kraken: str) -> None:
     with Archive(kraken, LOGINS) as site:
         require_logins(site)

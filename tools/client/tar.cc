@@ -19,8 +19,9 @@ Result<> check_tar(archive* handle, la_ssize_t status) {
   if (status >= ARCHIVE_OK) return {};
   const char* const message = archive_error_string(handle);
   const std::string_view cause = message != nullptr ? message : "it is truncated or corrupt";
-  // libarchive uses EILSEQ and numbers below 1 for faults in the archive. Other numbers are those of a system call.
-  if (const int number = archive_errno(handle); number > 0 && number != EILSEQ) return fail_errno(number, cause);
+  // libarchive uses these numbers for faults in the archive. Others are those of a system call.
+  if (const int number = archive_errno(handle); number > 0 && number != EILSEQ && number != EINVAL)
+    return fail_errno(number, cause);
   return fail(Code::kInvalidArgument, "{}", cause);
 }
 
@@ -61,6 +62,7 @@ Result<> unpack_tar_member(archive* reader, archive_entry* member, archive* disk
   archive_entry_copy_pathname(member, path.c_str());
   if (const char* const original = archive_entry_hardlink(member)) {
     KR_TRY(const auto original_path, tar_member_path(directory, original));
+    if (original_path == path) return {};  // how GNU tar stores a file that it was given twice
     archive_entry_copy_hardlink(member, original_path.c_str());
     // If a hard link comes with data, libarchive sets its permissions, and follows a symbolic link to do so.
     archive_entry_set_size(member, 0);
@@ -70,18 +72,39 @@ Result<> unpack_tar_member(archive* reader, archive_entry* member, archive* disk
   return check_tar(reader, archive_read_extract2(reader, member, disk));
 }
 
-Result<> unpack_tar_source(TarSource& source, const std::filesystem::path& directory) {
+/// Reads from a second handle, which decompresses. With a single one, libarchive would stop at the end-of-archive
+/// marker, and never reach the checksum at the end of a compressed file.
+struct DecompressedTar {
+  const TarHandle handle{archive_read_new(), archive_free};
+  Result<> result = {};
+
+  Result<> open(TarSource& source) {
+    // archive_read_support_filter_all would add filters that start programs. Each of these returns a warning, which we
+    // take for an error, if libarchive was built so that it needs a program.
+    for (const auto support :
+         {archive_read_support_filter_zstd, archive_read_support_filter_xz, archive_read_support_filter_bzip2,
+          archive_read_support_filter_lzip, archive_read_support_filter_lzma, archive_read_support_filter_compress,
+          archive_read_support_format_raw})
+      KR_CHECK(check_tar(handle.get(), support(handle.get())));
+    KR_CHECK(check_tar(handle.get(), archive_read_open(handle.get(), &source, nullptr, TarSource::read, nullptr)));
+    archive_entry* whole = nullptr;
+    return check_tar(handle.get(), archive_read_next_header(handle.get(), &whole));
+  }
+
+  static la_ssize_t read(archive*, void* decompressed, const void** bytes) {
+    auto& self = *static_cast<DecompressedTar*>(decompressed);
+    std::size_t count = 0;
+    la_int64_t offset = 0;
+    if (self.result)
+      self.result = check_tar(self.handle.get(), archive_read_data_block(self.handle.get(), bytes, &count, &offset));
+    return self.result ? static_cast<la_ssize_t>(count) : ARCHIVE_FATAL;
+  }
+};
+
+Result<> unpack_tar_members(DecompressedTar& tar, const std::filesystem::path& directory) {
   const TarHandle reader(archive_read_new(), archive_free);
-  // archive_read_support_filter_all would add filters that start programs. Each of these returns a warning, which we
-  // take for an error, if libarchive was built so that it needs a program.
-  for (const auto support :
-       {archive_read_support_filter_zstd, archive_read_support_filter_xz, archive_read_support_filter_bzip2,
-        archive_read_support_filter_lzip, archive_read_support_filter_lzma, archive_read_support_filter_compress,
-        archive_read_support_format_tar})
-    KR_CHECK(check_tar(reader.get(), support(reader.get())));
-  // This reads on after the end-of-archive marker, and so reaches the checksum at the end of a compressed file.
-  KR_CHECK(check_tar(reader.get(), archive_read_set_options(reader.get(), "read_concatenated_archives")));
-  KR_CHECK(check_tar(reader.get(), archive_read_open(reader.get(), &source, nullptr, TarSource::read, nullptr)));
+  KR_CHECK(check_tar(reader.get(), archive_read_support_format_tar(reader.get())));
+  KR_CHECK(check_tar(reader.get(), archive_read_open(reader.get(), &tar, nullptr, DecompressedTar::read, nullptr)));
 
   const TarHandle disk(archive_write_disk_new(), archive_free);
   archive_write_disk_set_options(disk.get(), ARCHIVE_EXTRACT_SECURE_SYMLINKS);
@@ -98,6 +121,15 @@ Result<> unpack_tar_source(TarSource& source, const std::filesystem::path& direc
   if (archive_filter_bytes(reader.get(), 0) == archive_read_header_position(reader.get()))
     return fail(Code::kInvalidArgument, "it is truncated");
   return check_tar(disk.get(), archive_write_close(disk.get()));
+}
+
+Result<> unpack_tar_source(TarSource& source, const std::filesystem::path& directory) {
+  DecompressedTar tar;
+  KR_CHECK(tar.open(source));
+  Result<> unpacked = unpack_tar_members(tar, directory);
+  const void* rest = nullptr;
+  while (unpacked && DecompressedTar::read(nullptr, &tar, &rest) > 0) continue;
+  return tar.result ? unpacked : tar.result;
 }
 
 }  // namespace

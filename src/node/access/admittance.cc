@@ -30,6 +30,13 @@ Result<> check_against_record(const config::Access& access, bool is_closed) {
 
 net::Task<http::Refusal> refuse_until_admitting(std::string why) { co_return fail(Code::kUnavailable, "{}", why); }
 
+net::Task<http::Refusal> postpone_denial(net::Task<http::Refusal> decision, Error why) {
+  KR_CO_TRY(http::Refusal refusal, co_await std::move(decision));
+  if (refusal && refusal->status == 403)
+    co_return std::unexpected(std::move(why).within("permissions are not known yet"));
+  co_return refusal;
+}
+
 /// For a step that is repeated. Fails only if it was cancelled.
 Result<> unless_cancelled(Result<> step) {
   if (step || step.error().code == Code::kCancelled) return step;
@@ -187,6 +194,15 @@ bool Admittance::is_exempt(const http::Operation& operation) const {
 http::Rule Admittance::rule() const {
   return {[this](const http::Operation& operation) { return !has_logins() && !admits() && !is_exempt(operation); },
           [this](http::Operation&) { return refuse_until_admitting(why_not_admitting()); }};
+}
+
+http::Rule Admittance::gate_rule() const {
+  http::Rule rule = deps_.gate->rule();
+  rule.decide = [this, decide = std::move(rule.decide)](http::Operation& operation) {
+    Result<> is_migrated = deps_.client.may_propose();
+    return is_migrated ? decide(operation) : postpone_denial(decide(operation), std::move(is_migrated).error());
+  };
+  return rule;
 }
 
 }  // namespace kraken::access

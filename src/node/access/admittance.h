@@ -57,6 +57,9 @@ class Admittance {
   std::string why_not_admitting() const;
   /// Precedes every rule that reads data.
   http::Rule rule() const;
+  /// The gate's rule. While stored data waits for its migration, the grants that it implies are missing, so a denial
+  /// is not final, and the client is told to try again.
+  http::Rule gate_rule() const;
 
  private:
   bool has_logins() const { return deps_.gate != nullptr; }

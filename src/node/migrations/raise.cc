@@ -48,7 +48,11 @@ std::string why_not_raised(const group::Node& groups) {
   const auto ring = groups.ring();
   if (ring->epoch == 0 || ring->version >= kPreviousVersion) return {};
   std::vector<std::string> waits_for = groups.membership().rollout.waits_for;
-  if (waits_for.empty()) return fmt::format("the stored data of cluster version {} is being upgraded", ring->version);
+  if (waits_for.empty())
+    return fmt::format(
+        "the stored data of cluster version {} is being upgraded; that needs the admin port of every node, so if this "
+        "lasts, look for migration.failed in the log",
+        ring->version);
   const auto peers = groups.peers();
   const auto refused = std::ranges::find_if(peers, [](const auto& peer) { return !peer.refused.empty(); });
   if (refused != peers.end()) waits_for.push_back(refused->refused);

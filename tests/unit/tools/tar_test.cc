@@ -95,12 +95,25 @@ TEST_F(TarTest, ReadsEveryCompression) {
   }
 }
 
+TEST_F(TarTest, IgnoresWhatFollowsTheEndMarker) {
+  for (const std::string& rest : {std::string(100, '\0'), std::string("signature\n"), incompressible_content()}) {
+    EXPECT_EQ(unpack(tar_of({{"first", "1"}}) + rest), "");
+    EXPECT_EQ(content("first"), "1");
+  }
+}
+
+TEST_F(TarTest, AFileMayBeListedTwice) {
+  EXPECT_EQ(unpack(tar_of({{"first", "1"}, {.name = "./first", .hardlink = "first"}})), "");
+  EXPECT_EQ(content("first"), "1");
+}
+
 TEST_F(TarTest, RefusesATruncatedArchive) {
   for (const int filter : {ARCHIVE_FILTER_NONE, ARCHIVE_FILTER_GZIP, ARCHIVE_FILTER_ZSTD, ARCHIVE_FILTER_XZ,
                            ARCHIVE_FILTER_BZIP2, ARCHIVE_FILTER_LZIP, ARCHIVE_FILTER_LZMA}) {
     const std::string whole = tar_of({{"first", "1"}, {"layer", incompressible_content()}}, filter);
     // In the plain archive, 1024 is the boundary between the two members.
-    for (const std::size_t size : {0UZ, 100UZ, 1024UZ, 1100UZ, whole.size() / 2, whole.size() - 1})
+    const std::size_t last = whole.size() - (filter == ARCHIVE_FILTER_NONE ? 1024 : 1);  // the marker or the checksum
+    for (const std::size_t size : {0UZ, 100UZ, 1024UZ, 1100UZ, whole.size() / 2, last})
       EXPECT_NE(unpack(whole.substr(0, size)), "") << "filter " << filter << ", size " << size;
   }
 }
