@@ -1,5 +1,7 @@
 add_library(kraken_unit_main STATIC unit/main.cc)
 target_link_libraries(kraken_unit_main PRIVATE kraken_options kraken_src_base GTest::gtest)
+# GCC mistakes GoogleTest's macros for ambiguous `else` branches, and a reference to a metric for one to the temporary that names it.
+target_compile_options(kraken_unit_main INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-dangling-else -Wno-dangling-reference>)
 
 kraken_add_directories(${CMAKE_CURRENT_SOURCE_DIR})
 

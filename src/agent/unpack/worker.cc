@@ -1,5 +1,7 @@
 #include "src/agent/unpack/worker.h"
 
+#include <future>
+
 #include "src/agent/unpack/cri.h"
 #include "src/agent/unpack/docker.h"
 #include "src/agent/unpack/socket.h"

@@ -10,6 +10,7 @@
 //   I J corrupt N        one in N reads has one bit flipped; only on the first PORT, whose frames have checksums
 // One thread; whatever ends on one side of a connection ends the other.
 
+#include <boost/asio/co_spawn.hpp>
 #include <array>
 #include <boost/asio.hpp>
 #include <charconv>

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <boost/asio/co_spawn.hpp>
+
 #include "src/node/blobs/backends/backing.h"
 
 namespace kraken::sim::whole {

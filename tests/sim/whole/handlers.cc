@@ -1,5 +1,6 @@
 #include "tests/sim/whole/handlers.h"
 
+#include <boost/asio/co_spawn.hpp>
 #include <fmt/format.h>
 
 #include "src/node/metadata/client.h"

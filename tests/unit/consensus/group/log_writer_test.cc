@@ -19,7 +19,7 @@ kv::Batch row(const std::string& name) {
   return batch;
 }
 
-class Writer : public ::testing::Test {
+class LogWriting : public ::testing::Test {
  protected:
   void TearDown() override { store_.stall(false); }
   bool there(const std::string& name) const { return store_.get(kv::Family::kRaft, kv::shard_prefix(kShard) + name).value().has_value(); }
@@ -46,7 +46,7 @@ class Writer : public ::testing::Test {
 };
 
 // Beats are held back while a sync is outstanding for too long (NodeHealth::check_log_writer); a writer that has nothing to do must not count as one.
-TEST_F(Writer, IsBusyForAsLongAsASyncTakesAndNotWhileItIdles) {
+TEST_F(LogWriting, IsBusyForAsLongAsASyncTakesAndNotWhileItIdles) {
   writer_.put(row("a"), {});
   drain();
   clock_.advance(1h);
@@ -61,7 +61,7 @@ TEST_F(Writer, IsBusyForAsLongAsASyncTakesAndNotWhileItIdles) {
   EXPECT_EQ(writer_.outstanding(), Duration::zero());
 }
 
-TEST_F(Writer, WhatComesWhileItSyncsIsOneBatchAndItsHighestNumberIsSaid) {
+TEST_F(LogWriting, WhatComesWhileItSyncsIsOneBatchAndItsHighestNumberIsSaid) {
   stall();
   const std::uint64_t before = writer_.syncs();
   for (raft::Seq seq = 1; seq <= 50; ++seq)
@@ -73,7 +73,7 @@ TEST_F(Writer, WhatComesWhileItSyncsIsOneBatchAndItsHighestNumberIsSaid) {
   EXPECT_EQ(persisted_[0], (std::vector<std::pair<ShardId, raft::Seq>>{{kShard, 50}}));
 }
 
-TEST_F(Writer, AJobSeesWhatWasBeforeItAndNothingOfWhatCameAfter) {
+TEST_F(LogWriting, AJobSeesWhatWasBeforeItAndNothingOfWhatCameAfter) {
   stall();
   std::vector<bool> seen;
   writer_.put(row("before"), {});
@@ -85,7 +85,7 @@ TEST_F(Writer, AJobSeesWhatWasBeforeItAndNothingOfWhatCameAfter) {
   EXPECT_TRUE(there("after"));
 }
 
-TEST_F(Writer, StopWritesWhatIsQueuedAndDropDoesNot) {
+TEST_F(LogWriting, StopWritesWhatIsQueuedAndDropDoesNot) {
   for (const bool drop : {false, true}) {
     store_.stall(true);
     LogThread writer(store_, clock_, [](auto) {});

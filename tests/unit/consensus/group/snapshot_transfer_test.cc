@@ -1,5 +1,6 @@
 // Snapshots as files and as a stream: what a broken connection, a restart and a crash leave behind.
 
+#include <future>
 #include <arpa/inet.h>
 #include <poll.h>
 #include <sys/socket.h>

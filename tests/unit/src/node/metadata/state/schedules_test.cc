@@ -385,16 +385,16 @@ std::string references_of_a_deleted_manifest(const Rules& rules, const Manners& 
   return world.ask(GetBlob{kBlob, false}).referenced ? "L1: a reference without a manifest stays for good" : "";
 }
 
-struct Schedule {
+struct NamedSchedule {
   const char* name;
   Schedule schedule;
   std::vector<bool Rules::*> rules;  // switched off together: each alone may be covered by another
   std::vector<bool Manners::*> manners;
 };
 
-void PrintTo(const Schedule& row, std::ostream* out) { *out << row.name; }
+void PrintTo(const NamedSchedule& row, std::ostream* out) { *out << row.name; }
 
-const std::vector<Schedule> kSchedules{
+const std::vector<NamedSchedule> kSchedules{
     {"RenameBeforeArrive", rename_before_arrive, {}, {&Manners::rename_after_arrive}},
     {"ScrubWhileArriving", scrub_while_arriving, {}, {&Manners::scrub_waits_under_arriving}},
     {"LateCommitAfterItsMark", late_commit_after_its_mark, {&Rules::commit_needs_mark}, {}},
@@ -426,7 +426,7 @@ const std::vector<Schedule> kSchedules{
     {"ReferencesOfADeletedManifest", references_of_a_deleted_manifest, {&Rules::delete_adds_remove_tasks}, {}},
 };
 
-class Trace : public testing::TestWithParam<Schedule> {};
+class Trace : public testing::TestWithParam<NamedSchedule> {};
 
 TEST_P(Trace, EndsWellWithAllRules) { EXPECT_EQ(GetParam().schedule({}, {}), ""); }
 
