@@ -231,7 +231,8 @@ net::Task<Lease> ClientImpl::checkout(const ClientRequest& request) {
     return connect_within({request.host, request.port}, request.dial_timeout, within, own ? limits.certificates->dials_plain() : request.may_be_plain);
   };
   const bool is_shared = within != nullptr && request.addresses.empty() && limits.proxies == nullptr;
-  auto connected = co_await (is_shared ? pool.await_connection(key, lease, handshake, std::min(request.timeout, request.handshake_timeout)) : connect(request, tls, lease));
+  auto connecting = is_shared ? pool.await_connection(key, lease, handshake, std::min(request.timeout, request.handshake_timeout)) : connect(request, tls, lease);
+  auto connected = co_await std::move(connecting);
   if (!connected) co_return std::unexpected(nothing_sent(std::move(connected).error()));
   co_return lease;
 }

@@ -189,7 +189,8 @@ Duration Connection::patience() const {
 
 net::Task<void> Connection::wait_for_turn() {
   const MonotonicTime began = net::steady_now();
-  KR_CO_CHECK(co_await queue_.wait(fresh_ ? remote_address_ : std::string(user_of(head_))));
+  std::string client = fresh_ ? remote_address_ : std::string(user_of(head_));
+  KR_CO_CHECK(co_await queue_.wait(std::move(client)));
   co_return end_wait(began);
 }
 

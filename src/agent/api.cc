@@ -45,7 +45,8 @@ net::Task<void> get_health(Api api, http::Exchange& exchange) {
 net::Task<void> get_readiness(Api api, http::Exchange& exchange) {
   KR_CO_TRY(const Condition::Findings seen, co_await api.condition->look());
   if (!seen.not_ready.empty()) co_return co_await api::reply_text(exchange, "agent not ready: " + seen.not_ready, 503);
-  co_return co_await api::reply_text(exchange, seen.problem().empty() ? "OK" : "OK\n" + seen.problem() + "\n");
+  std::string text = seen.problem().empty() ? "OK" : "OK\n" + seen.problem() + "\n";
+  co_return co_await api::reply_text(exchange, std::move(text));
 }
 
 /// This process answers; whether it can do its work is another question.

@@ -181,7 +181,8 @@ net::Task<void> Driver::tick_loop() {
       trimmed = now();
     }
     const bool rests = !has_sessions && now() - trimmed < 4s;
-    const auto waited = co_await busy_.wait(seen, rests ? Duration(5s) : std::max<Duration>(next - now(), 1ms));
+    const Duration pause = rests ? Duration(5s) : std::max<Duration>(next - now(), 1ms);
+    const auto waited = co_await busy_.wait(seen, pause);
     if (!waited && waited.error().code == Code::kCancelled) break;
   }
   co_return Result<>{};

@@ -231,7 +231,8 @@ std::uint32_t Receiver::run_max(const Link& link) const {
 
 net::Task<void> Receiver::throttle(Session* session, std::uint64_t bytes) {
   if (session != nullptr && session->traffic.ingress.limited()) KR_CO_CHECK(co_await pause(delay(session->traffic.ingress, bytes)));
-  co_return ingress_.limited() ? co_await pause(delay(ingress_, bytes)) : Result<>{};
+  if (!ingress_.limited()) co_return Result<>{};
+  co_return co_await pause(delay(ingress_, bytes));
 }
 
 }  // namespace kraken::p2p

@@ -9,6 +9,8 @@ import re
 import sys
 import tempfile
 
+from conditional_awaits import conditional_awaits
+
 # A directory includes only itself and what is on a lower level. The directories of src/node have levels among themselves.
 LEVELS = ["src/base", "src/core", "config", "src/net", "http", "storage src/api", "consensus src/p2p src/registry", "src/node src/agent", "tools", "bench", "tests"]
 NODE_LEVELS = ["metadata", "jobs peers policy", "blobs access", "catalog tracker", "upkeep", "replication migrations", "backup preheat teams", "health offline", "servers"]
@@ -86,6 +88,8 @@ def check(root):
             lines = file.readlines()
         if path.endswith(".h") and "#pragma once\n" not in lines:
             offences.append(f"{path}: a header needs #pragma once")
+        for number in conditional_awaits("".join(lines)):
+            offences.append(f"{path}:{number}: GCC miscompiles a condition beside co_await; give it a statement of its own (conditional_awaits.py)")
         namespaces = NAMESPACE_END.findall("".join(lines))
         if folder.startswith("src/node/") and namespaces and namespaces[-1] not in path.split("/")[2:-1]:
             offences.append(f"{path}: its namespace, {namespaces[-1]}, must have the name of its directory")
@@ -158,6 +162,9 @@ def self_test():
         "src/node/blobs/b.cc": ('#include "src/node/access/gate.h"\n', "may not include"),
         "src/node/blobs/c.cc": ('#include "src/node/runtime.h"\n', "may not include"),
         "src/node/health/a.cc": ("namespace kraken::admin {\n}  // namespace kraken::admin\n", "name of its directory"),
+        "http/c.cc": ("auto x = co_await (last ? std::move(task) : guarded(std::move(task)));\n", "miscompiles"),
+        "http/d.cc": ("KR_CO_CHECK(co_await get(key,\n name ? lower(*name) : none));\n", "miscompiles"),
+        "http/e.cc": ("void f() { if (known || co_await ask(std::string(name))) return; }\n", "miscompiles"),
         "src/node/new/a.cc": ("", "on no level"),
         "src/agent/c.cc": ("#include <CLI/CLI.hpp>\n", "belongs in"),
         "tools/a.cc": ("#include <rocksdb/db.h>\n", "belongs in"),

@@ -155,7 +155,8 @@ net::Task<std::string> Engine::query(ShardId shard, std::string query, Read read
     if (!ready && ready.error().code != Code::kNotLeader) co_return ready;
     if (ready) {
       const std::optional<ReadView> current = views_.ready(shard);
-      const Result<ReadView> view = current ? *current : co_await views_.next(shard, deadline);
+      Result<ReadView> view = current.value_or(ReadView());
+      if (!current) view = co_await views_.next(shard, deadline);
       if (!view && view.error().code != Code::kOverloaded) co_return std::unexpected(view.error());
       if (auto result = view ? queries_.run(shard, query, *view, epoch) : std::nullopt) co_return std::move(*result);
     }

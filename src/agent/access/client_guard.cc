@@ -283,8 +283,8 @@ net::Task<void> ClientGuard::relay_token(http::Exchange& exchange) {
   KR_CO_TRY(std::string form, co_await exchange.read_all(access::kTokenFormBytesMax));
   auto result = co_await reviewer_.review({.head = exchange.request(), .form = std::move(form)});
   if (result && !result->response) result = fail(Code::kProtocol, "the node returned no token");
-  co_return co_await registry::send(exchange,
-                                    result ? *std::move(result->response) : registry::answer_of(result.error(), {}));
+  http::Answer answer = result ? *std::move(result->response) : registry::answer_of(result.error(), {});
+  co_return co_await registry::send(exchange, std::move(answer));
 }
 
 void add_token_route(http::Router& router, ClientGuard& guard) {

@@ -188,8 +188,8 @@ net::Task<void> Joining::ask_all(bool renews) {
   const auto list = [this]() -> Result<std::vector<net::HostPort>> { return options_.nodes(); };
   KR_CO_TRY(const auto nodes, co_await pool_.run(list));
   for (const net::HostPort& node : nodes) {
-    auto done =
-        co_await net::with_deadline(api::Credentials::kJoin.timeout, renews ? renew_at(node) : join_at(node), "join");
+    auto request = renews ? renew_at(node) : join_at(node);
+    auto done = co_await net::with_deadline(api::Credentials::kJoin.timeout, std::move(request), "join");
     if (done) co_return Result<>{};
     last = std::move(done).error();
     // Another node may have the authority that this one lacks.

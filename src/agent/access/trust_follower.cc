@@ -40,8 +40,8 @@ Result<bool> TrustFollower::take(const std::string& response, bool is_whole) {
 
 net::Task<void> TrustFollower::poll() {
   const std::size_t node = polls_++;
-  KR_CO_TRY(api::VerbatimJson response,
-            co_await cluster_.call(api::kTracker.trust({}, applied_ ? applied_->version() : ""), node));
+  const std::string version = applied_ ? applied_->version() : "";
+  KR_CO_TRY(api::VerbatimJson response, co_await cluster_.call(api::kTracker.trust({}, version), node));
   const bool is_whole = response.text != access::TrustList::kAskForChanges;
   bool more = !response.text.empty();
   for (std::size_t round = 0; more && round < access::TrustList::kBuckets; ++round) {

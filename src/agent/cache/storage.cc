@@ -500,7 +500,11 @@ net::Task<std::shared_ptr<p2p::Torrent>> Storage::create(const TorrentInfo& info
     // What is left of it has its place already.
     auto claim = co_await make_room(impl, has_part(info.swarm()) ? 0 : info.metainfo.length);
     auto job = [&] { return impl->create(impl, info, *std::move(claim)); };
-    auto torrent = claim ? co_await impl->pool.run(job) : std::unexpected(claim.error());
+    decltype(job()) torrent;
+    if (claim)
+      torrent = co_await impl->pool.run(job);
+    else
+      torrent = std::unexpected(claim.error());
     if (torrent || !is_disk_failure(torrent.error())) co_return torrent;
     if (torrent.error().code != Code::kDiskFull) medium = p2p::Medium::kMemory;
   }

@@ -32,7 +32,8 @@ net::Task<void> Hosts::look_up() {
     std::scoped_lock lock(mutex_);
     known = !hosts_.empty();
   }
-  const auto addresses = co_await names_->addresses(name_, known ? Duration::zero() : kFirstLookUp, every_);
+  const Duration wait = known ? Duration::zero() : kFirstLookUp;
+  const auto addresses = co_await names_->addresses(name_, wait, every_);
   std::scoped_lock lock(mutex_);
   if (!addresses && hosts_.empty())
     co_return std::unexpected(addresses.error().within(fmt::format("cluster.dns {}", name_)));

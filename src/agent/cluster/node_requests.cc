@@ -30,7 +30,8 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
     while (!result_ && !is_hopeless()) {
       const std::uint64_t seen = changed_.version();
       const MonotonicTime next = std::min(start_due_attempt(), deadline_);
-      const auto woken = co_await changed_.wait(seen, next > now() ? std::min(next - now(), kTick) : kTick);
+      const Duration pause = next > now() ? std::min(next - now(), kTick) : kTick;
+      const auto woken = co_await changed_.wait(seen, pause);
       if (!woken && woken.error().code == Code::kCancelled && !result_) result_ = std::unexpected(woken.error());
     }
     if (!result_ && !best_ && now() >= deadline_)

@@ -43,7 +43,8 @@ net::Task<std::optional<Repository>> Mirrors::find(std::string host, Repository 
   const auto known = cached(host, repository);
   if (known && known->fresh_until > system_clock().monotonic()) co_return known->local;
   auto request = cluster_.mirror_of(host, repository);
-  auto local = co_await (known ? cluster_.promptly(std::move(request)) : std::move(request));
+  auto asking = known ? cluster_.promptly(std::move(request)) : std::move(request);
+  auto local = co_await std::move(asking);
   if (!local && local.error().code == Code::kUnavailable && known) co_return known->local;
   if (!local && local.error().code != Code::kNotFound && known) local = known->local;
   if (local ? learn(host, repository, *local) : local.error().code == Code::kNotFound && forget(host, repository)) {

@@ -36,7 +36,8 @@ net::Task<void> NamedBlobs::confirm(std::string repository, Digest digest, Uncon
 
   const bool has_fallback = (last && last->outcome) || unconfirmed == Unconfirmed::kServe;
   auto request = cluster_.describe(repository, digest, {.known = HashQuery::kNone});
-  auto info = co_await (has_fallback ? cluster_.promptly(std::move(request)) : std::move(request));
+  auto asking = has_fallback ? cluster_.promptly(std::move(request)) : std::move(request);
+  auto info = co_await std::move(asking);
   if (!info && info.error().code == Code::kPending) {
     if (has_fallback) co_return last ? last->outcome : Result<>{};
     info = co_await cluster_.describe_when_known(repository, digest, HashQuery::kNone);

@@ -73,7 +73,8 @@ std::string TagLookup::problem() const {
 }
 
 net::Task<TagLookup::Found> TagLookup::find_stale(QualifiedTag tag) {
-  const auto said = co_await (memory_.find(tag) ? cluster_.promptly(cluster_.stale_tag(tag)) : cluster_.stale_tag(tag));
+  auto asking = memory_.find(tag) ? cluster_.promptly(cluster_.stale_tag(tag)) : cluster_.stale_tag(tag);
+  const auto said = co_await std::move(asking);
   co_return best(tag, said);
 }
 

@@ -37,8 +37,8 @@ net::Task<SmallBlobs::Bytes> SmallBlobs::fetch(std::string ns, Digest digest, st
 net::Task<SmallBlobs::Bytes> SmallBlobs::download(std::string ns, Digest digest, std::uint64_t bytes_max,
                                                   Sums metainfo) {
   if (Bytes known = find(digest)) co_return known;
-  KR_CO_TRY(auto content,
-            co_await scheduler_.fetch_blob(std::move(ns), digest, metainfo ? metainfo->length : 0, bytes_max));
+  const std::uint64_t known_bytes = metainfo ? metainfo->length : 0;
+  KR_CO_TRY(auto content, co_await scheduler_.fetch_blob(std::move(ns), digest, known_bytes, bytes_max));
   const auto bytes = std::make_shared<const std::string>(std::move(content));
   const bool is_deferred = bytes->size() <= kSmallestBytes && writes_.keys().size() < kUnwrittenMax;
   const auto flight = keep(digest, bytes, std::move(metainfo), is_deferred ? kClientsFirst : Duration());

@@ -45,7 +45,8 @@ net::Task<ReviewResult> evaluate(Review review, std::string agent, Gate& gate, c
   head.way = way_of(review, certificates);
   const Source source{head.remote_address, std::move(agent)};
   KR_CO_TRY(result.response, co_await gate.judge(head, source));
-  if (head.audit) KR_CO_CHECK(co_await head.audit->finish(result.response ? result.response->status : 0, {}));
+  const int status = result.response ? result.response->status : 0;
+  if (head.audit) KR_CO_CHECK(co_await head.audit->finish(status, {}));
   if (!result.response && head.route.action == api::kListRepositories) {
     KR_CO_TRY(result.listable, co_await gate.listable(head, source));
   }

@@ -45,7 +45,8 @@ Result<TokenForm> asked_in(std::string_view form, bool is_form) {
 net::Task<> answer_token(Gate& gate, Exchange& exchange) {
   KR_CO_TRY(std::string form, co_await exchange.read_all(kTokenFormBytesMax));
   auto answer = co_await issue_token(gate, exchange.request(), std::move(form));
-  co_return co_await registry::send(exchange, answer ? *std::move(answer) : registry::answer_of(answer.error(), {}));
+  http::Answer response = answer ? *std::move(answer) : registry::answer_of(answer.error(), {});
+  co_return co_await registry::send(exchange, std::move(response));
 }
 
 /// A setting names a claim, or with a leading slash a part of one.

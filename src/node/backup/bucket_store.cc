@@ -24,7 +24,8 @@ class BucketStore final : public Store {
   net::Task<std::vector<std::string>> names(std::string prefix) override {
     constexpr std::size_t kPage = 1000;
     for (std::vector<std::string> all;;) {
-      KR_CO_TRY(const auto page, co_await backend_->names(root_ + prefix, all.empty() ? "" : all.back(), kPage));
+      const std::string after = all.empty() ? "" : all.back();
+      KR_CO_TRY(const auto page, co_await backend_->names(root_ + prefix, after, kPage));
       all.append_range(page);
       if (page.size() < kPage) co_return all;
     }

@@ -103,7 +103,8 @@ net::Task<http::BodyReader> read_blob(Job& job, Digest digest) {
     auto source = co_await job.cluster.content.open(
         blob.permit, digest,
         {.from = content::ReadOptions::From::kStored, .consistency = content::Consistency::kStale});
-    const auto ready = source ? co_await (*source)->verify() : std::unexpected(source.error());
+    Result<> ready = source.transform([](const auto&) {});
+    if (ready) ready = co_await (*source)->verify();
     if (ready) co_return replication::reader_of(*std::move(source), job.pool);
     if (ready.error().code == Code::kCancelled) co_return std::unexpected(ready.error());
     why = ready.error().detail;

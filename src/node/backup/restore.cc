@@ -25,8 +25,8 @@ namespace state = metadata::state;
 net::Task<bool> is_unused(metadata::Client& client) {
   metadata::RepositoriesPage page;
   do {
-    KR_CO_TRY(page,
-              co_await client.tags.list_repositories(page.more ? page.repositories.back().str() : "", state::kPageMax));
+    const std::string after = page.more ? page.repositories.back().str() : "";
+    KR_CO_TRY(page, co_await client.tags.list_repositories(after, state::kPageMax));
     for (const Repository& repository : page.repositories) {
       if (repository.str().starts_with("kraken/")) continue;
       for (auto pages = tag_pages(client, repository); pages.has_next();) {
@@ -113,7 +113,10 @@ class Restore {
                      "restore` without --full adds what is missing",
                      set_.summary.id);
     is_rehearsal_ = known.restoring && known.restoring->is_rehearsal;
-    if (recovers) co_return co_await plan_recovery(is_own ? known : State());
+    if (recovers) {
+      const State base = is_own ? known : State();
+      co_return co_await plan_recovery(base);
+    }
     if (!is_own && !request_.rights)
       KR_CO_CHECK(co_await job_.note("the images get this cluster's permissions; --rights adds the backup's"));
     co_return Result<>();

@@ -165,9 +165,8 @@ net::Task<Json> Service::run(std::string operation, Job& job) {
   } else {
     log::warn("backup.failed", "operation={} error=\"{}\"", operation, result.error().detail);
   }
-  if (supervisor.has_lease)
-    std::ignore =
-        co_await release(operation, job, result ? std::nullopt : std::optional(result.error()));  // or it expires
+  const auto error = result ? std::nullopt : std::optional(result.error());
+  if (supervisor.has_lease) std::ignore = co_await release(operation, job, error);  // or it expires
   co_return result;
 }
 

@@ -47,7 +47,10 @@ net::Task<std::optional<std::vector<registry::Referrer>>> in_fallback_tag(Catalo
   if (!tag) co_return found;
   const auto content = co_await catalog.manifest(repository, registry::Reference(*tag));
   if (!content && content.error().code == Code::kNotFound) co_return found;
-  if (!content && (co_await catalog.is_absent_locally(repository, *tag)).value_or(false)) co_return std::nullopt;
+  if (!content) {
+    const auto is_absent = co_await catalog.is_absent_locally(repository, *tag);
+    if (is_absent.value_or(false)) co_return std::nullopt;
+  }
   if (!content) co_return std::unexpected(content.error());
   if (!stale) stale = content->stale;
   const nlohmann::json index = json_or_null(content->body);

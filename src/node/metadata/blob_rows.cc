@@ -50,7 +50,8 @@ net::Task<BlobRow> BlobRows::touch_in(Repository repository, Digest digest) {
 
 net::Task<BlobRow> BlobRows::renew(std::optional<Repository> in, Digest digest) {
   for (int tries = 0; tries < 3; ++tries) {
-    KR_CO_TRY(auto found, co_await (in ? get_in(*in, digest) : get(digest)));
+    auto reading = in ? get_in(*in, digest) : get(digest);
+    KR_CO_TRY(auto found, co_await std::move(reading));
     if (!found.readable()) co_return fail(Code::kNotFound, "blob {}", digest);
     if (found.row->state == BlobState::kLive) co_return *std::move(found.row);
     state::Renew command{digest};

@@ -14,7 +14,8 @@ net::Task<> fetch_from_backend(blobs::Service& blobs, content::Checked blob) {
     KR_CO_TRY(const bool is_evicted, co_await blobs.cache.is_only_elsewhere(blob.digest));
     if (!is_evicted) co_return Result<>();
   }
-  co_return co_await blobs.cache.refresh(known ? "" : blob.permit.name(), blob.digest, blobs::kRefreshMin);
+  const std::string name = known ? "" : blob.permit.name();
+  co_return co_await blobs.cache.refresh(name, blob.digest, blobs::kRefreshMin);
 }
 
 }  // namespace

@@ -178,8 +178,8 @@ net::Task<void> RegistryTarget::send_part(Repository repository, const metadata:
   for (const auto& sent : co_await net::parallel(std::move(blobs), net::TransferSlots::kSmallAtOnce)) KR_CO_CHECK(sent);
   KR_CO_TRY(auto itself, co_await content_.untagged(repository, digest));
   if (!itself || itself->is_deleted) co_return fail(Code::kPending, "{} was deleted during replication", digest);
-  co_return co_await put(*std::move(itself), row.media_type,
-                         names.contains(digest) ? std::optional(names.at(digest)) : std::nullopt);
+  const auto other_name = names.contains(digest) ? std::optional(names.at(digest)) : std::nullopt;
+  co_return co_await put(*std::move(itself), row.media_type, other_name);
 }
 
 net::Task<void> RegistryTarget::list_referrer(Repository repository, Digest digest, DigestName name) {

@@ -95,8 +95,8 @@ net::Task<Applied> remove_token(Context& context, const RequestHead& head, api::
   };
   const auto removed = co_await context.service.change_robot(name, remove);
   if (!removed && removed.error().code != Code::kNotFound) co_return std::unexpected(removed.error());
-  co_return co_await await_nodes(context, metadata::kRobots.of(name),
-                                 {.warning = removed ? "" : "there was no token " + name + "; nothing was removed"});
+  const std::string warning = removed ? "" : "there was no token " + name + "; nothing was removed";
+  co_return co_await await_nodes(context, metadata::kRobots.of(name), {.warning = warning});
 }
 
 net::Task<RobotList> list_tokens(Context& context, const RequestHead& head) {

@@ -177,8 +177,8 @@ net::Task<PullSecrets::Judgement> PullSecrets::judge(Question question) {
   const bool is_manifest = question.object.starts_with("manifests/");
   std::optional<Judgement> known = judgements_.find(key, clock_.wall());
   if (!known || known->fresh_until <= clock_.wall()) {
-    const auto manifest =
-        is_manifest ? std::nullopt : (co_await cached_.any_manifest(question.repository)).value_or(std::nullopt);
+    std::optional<Digest> manifest;
+    if (!is_manifest) manifest = (co_await cached_.any_manifest(question.repository)).value_or(std::nullopt);
     Question by_manifest = question;
     if (manifest) by_manifest.object = "manifests/" + manifest->str();
     known.reset();

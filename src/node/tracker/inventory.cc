@@ -140,7 +140,8 @@ net::Task<> Inventory::save_if_due() {
   const bool is_due = saved_.revision != deps_.agents.revision() ||
                       (age >= kTotalsSavedWithin && saved_.hour != last_hour().totals) ||
                       (age >= kReportTimesSavedWithin && deps_.agents.size() > 0);
-  const Result<> saved = is_due ? co_await save(false) : Result<>();
+  Result<> saved;
+  if (is_due) saved = co_await save(false);
   co_return !saved && saved.error().code == Code::kDiskFull ? Result<>() : saved;  // a full disk is reported elsewhere
 }
 

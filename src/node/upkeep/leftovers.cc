@@ -61,8 +61,9 @@ net::Task<bool> Leftovers::hides_backend_object(Kind kind, std::string key) cons
   if (tag) co_return co_await place->has(place->layout.tag(repository, std::get<TagName>(*tag)));
   const auto& digest = std::get<Digest>(*manifest);
   KR_CO_TRY(const bool is_marked, co_await place->has(place->layout.deletion_marker(repository, digest)));
-  co_return co_await place->has(is_marked ? place->layout.manifest_link(repository, digest)
-                                          : place->layout.blob("", digest));
+  const std::string object =
+      is_marked ? place->layout.manifest_link(repository, digest) : place->layout.blob("", digest);
+  co_return co_await place->has(object);
 }
 
 /// With a backend, a push gets the blob from there, and a pull must not be told that it is missing.

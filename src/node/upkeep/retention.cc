@@ -116,8 +116,8 @@ net::Task<void> Retention::execute(jobs::Run& run, ShardId shard, bool is_schedu
   const auto rules = rules_();
   const bool is_for_all = is_scheduled || run.record.subject.empty();
   KR_CO_TRY(const auto pattern, RepositoryPattern::parse(is_for_all ? "**" : run.record.subject));
-  KR_CO_TRY(RetentionPlan found,
-            co_await plan_by(is_scheduled ? rules->reviewed_at(system_clock().wall()) : *rules, shard, pattern));
+  const auto in_force = is_scheduled ? rules->reviewed_at(system_clock().wall()) : *rules;
+  KR_CO_TRY(RetentionPlan found, co_await plan_by(in_force, shard, pattern));
   if (!is_scheduled) found.held.clear();
   if (found.more) ++run.record.counts["unfinished_shards"];
   if (!found.held.empty()) run.record.counts["held_repositories"] += found.held.size();
@@ -154,7 +154,8 @@ net::Task<void> Retention::remove_all(jobs::Run& run, std::span<const Going> som
   }
   for (std::size_t i = 0; i < some.size(); ++i) {
     if (!outcomes[i].value_or(false)) continue;
-    KR_CO_CHECK(co_await report(run, some[i], some[i].tag ? &*some[i].tag : nullptr));
+    const auto* const tag = some[i].tag ? &*some[i].tag : nullptr;
+    KR_CO_CHECK(co_await report(run, some[i], tag));
     for (const NamedTag& signature : some[i].signatures) KR_CO_CHECK(co_await report(run, some[i], &signature));
   }
   for (const Result<bool>& outcome : outcomes) KR_CO_CHECK(outcome);

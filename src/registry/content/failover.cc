@@ -66,7 +66,8 @@ Result<> Failover::select(http::Range range) {
 
 net::Task<> Failover::expect(std::vector<http::Range> ranges) {
   expected_ = ranges;
-  co_return is_open_ ? co_await current_->expect(std::move(ranges)) : Result<>();
+  if (!is_open_) co_return Result<>();
+  co_return co_await current_->expect(std::move(ranges));
 }
 
 net::Task<> Failover::verify() {

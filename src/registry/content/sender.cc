@@ -22,7 +22,8 @@ net::Task<> Sender::read() {
 net::Task<> Sender::prepare() {
   if (source_.rest().length == 0) co_return Result<>();
   KR_CO_TRY(const bool is_slow, co_await source_.is_slow());
-  co_return is_slow ? Result<>() : co_await read();
+  if (is_slow) co_return Result<>();
+  co_return co_await read();
 }
 
 net::Task<> Sender::reply(int status, http::Headers headers) {
@@ -37,8 +38,9 @@ net::Task<> Sender::write() {
   while (unsent_.bytes + source_.rest().length > 0) {
     if (unsent_.bytes == 0) KR_CO_CHECK(co_await read());
     const Slice slice = std::exchange(unsent_, {});
-    const auto written = co_await (slice.fd >= 0 ? exchange_.write_file(slice.fd, slice.offset, slice.bytes)
-                                                 : exchange_.write({buffer_.get(), slice.bytes}));
+    auto writing = slice.fd >= 0 ? exchange_.write_file(slice.fd, slice.offset, slice.bytes)
+                                 : exchange_.write({buffer_.get(), slice.bytes});
+    const auto written = co_await std::move(writing);
     has_client_ = written.has_value();
     KR_CO_CHECK(written);
   }

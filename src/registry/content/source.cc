@@ -23,7 +23,12 @@ net::Task<std::size_t> Copier::read(std::span<char> into) {
   const auto copy = [&] {
     return file::read_at(unread_.fd, into.first(std::min(into.size(), unread_.bytes)), unread_.offset);
   };
-  KR_CO_TRY(const std::size_t bytes, pool_ == nullptr ? copy() : co_await pool_->run(copy, net::Lane::kRead));
+  Result<std::size_t> copied;
+  if (pool_ == nullptr)
+    copied = copy();
+  else
+    copied = co_await pool_->run(copy, net::Lane::kRead);
+  KR_CO_TRY(const std::size_t bytes, std::move(copied));
   if (bytes == 0) co_return fail(Code::kCorrupt, "the blob's file is shorter than its recorded size");
   unread_.offset += bytes;
   unread_.bytes -= bytes;

@@ -92,7 +92,9 @@ class FileResponse {
     if (may_peek()) {
       if (auto excerpt = co_await source_.peek(range_)) {
         if (excerpt->is_verified) KR_CO_CHECK(co_await admit());
-        if (excerpt->is_verified || co_await record(excerpt->bytes)) {
+        bool may_serve = excerpt->is_verified;
+        if (!may_serve) may_serve = static_cast<bool>(co_await record(excerpt->bytes));
+        if (may_serve) {
           excerpt_ = std::move(excerpt->bytes);
           co_return Result<>();
         }
@@ -173,8 +175,8 @@ net::Task<> send_file(http::Exchange& exchange, http::Headers headers, FileSourc
   log::warn("hub.download_failed", "digest={} error=\"{}\"", file.digest, result.error().detail);
   if (exchange.started()) co_return result;
   const Error error = result.error().within(file.path);
-  co_return co_await registry::send(exchange,
-                                    error.code == Code::kConflict ? refusal(412, "", error.detail) : failure(error));
+  http::Answer answer = error.code == Code::kConflict ? refusal(412, "", error.detail) : failure(error);
+  co_return co_await registry::send(exchange, std::move(answer));
 }
 
 }  // namespace kraken::hub

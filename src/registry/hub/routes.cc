@@ -52,7 +52,8 @@ class View {
     if (is_for_file(request)) co_return co_await serve_file(exchange, *permit, request, *found);
     auto answer = co_await api_response(exchange, *permit, request, *found->revision);
     if (answer && found->stale) registry::add_stale_headers(answer->headers, *found->stale);
-    co_return co_await registry::send(exchange, answer ? *std::move(answer) : failure(answer.error()));
+    http::Answer response = answer ? *std::move(answer) : failure(answer.error());
+    co_return co_await registry::send(exchange, std::move(response));
   }
 
  private:

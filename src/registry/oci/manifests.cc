@@ -111,7 +111,10 @@ net::Task<> Handlers::get_manifest(http::Exchange& exchange, Repository reposito
     if (content.error().code == Code::kNotFound)
       co_return co_await send(exchange, manifest_unknown(repository.str(), exchange.param(1)));
     // Clients send HEAD before a push, and give up on anything but 200 or 404. What has an upstream is mostly pulled.
-    if (is_head && (!store.has_upstream(repository) || purpose_of(exchange.request()) == ReadPurpose::kPush) && (co_await store.is_absent_locally(permit, reference)).value_or(false)) {
+    Result<bool> is_absent = false;
+    if (is_head && (!store.has_upstream(repository) || purpose_of(exchange.request()) == ReadPurpose::kPush))
+      is_absent = co_await store.is_absent_locally(permit, reference);
+    if (is_absent.value_or(false)) {
       auto answer = manifest_unknown(repository.str(), exchange.param(1));
       answer.headers.add("Warning", warning_of(kUnconfirmedAbsence));
       co_return co_await send(exchange, std::move(answer));

@@ -104,8 +104,8 @@ net::Task<bool> Handlers::mount_blob(const http::RequestHead& request, Repositor
     KR_CO_TRY(auto named, Repository::parse(source));
     from.push_back(std::move(named));
   }
-  if (!request.permits)
-    co_return co_await interfaces_.writer->mount(repository, digest, from.empty() ? std::nullopt : std::optional(from.front()));
+  const auto first = from.empty() ? std::nullopt : std::optional(from.front());
+  if (!request.permits) co_return co_await interfaces_.writer->mount(repository, digest, first);
   if (from.empty()) {
     KR_CO_TRY(from, co_await interfaces_.writer->members(digest));
     from.push_back(repository);  // has it too where nobody knows whose it is
@@ -124,8 +124,11 @@ net::Task<> Handlers::start_upload(http::Exchange& exchange, Repository reposito
     co_return co_await send(exchange, refuse(400, "UNSUPPORTED", "unsupported digest-algorithm " + shown(algorithm) + ": expected sha256 or sha512"));
   if (const auto mount = request.query("mount"); mount) {
     const auto name = DigestName::parse(*mount);
-    const auto digest = name ? co_await content_of(*name) : std::unexpected(name.error());
-    const auto mounted = digest ? co_await mount_blob(request, repository, *digest) : std::unexpected(digest.error());
+    Result<bool> mounted = false;
+    if (name) {
+      const auto digest = co_await content_of(*name);
+      if (digest) mounted = co_await mount_blob(request, repository, *digest);
+    }
     if (mounted && *mounted) co_return co_await exchange.reply(201, created_headers(repository, *name), "");
     // Whatever kept it from being mounted: the client may always upload instead.
   }

@@ -101,7 +101,8 @@ net::Task<Object> HuggingFace::stat(std::string key) {
 }
 
 net::Task<std::unique_ptr<Download>> HuggingFace::open(std::string key, std::uint64_t offset) {
-  auto whole = co_await download(key, offset > 0 ? fmt::format("bytes={}-", offset) : "");
+  const std::string range = offset > 0 ? fmt::format("bytes={}-", offset) : "";
+  auto whole = co_await download(key, range);
   if (whole) {
     const std::uint64_t skipped = whole->status == 206 ? 0 : offset;
     co_return co_await body_of(*std::move(whole), skipped);

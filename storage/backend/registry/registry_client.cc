@@ -284,8 +284,8 @@ net::Task<Lasting<RegistryClient::Authorization>> RegistryClient::log_in(Challen
   if (!token && token.error().code == Code::kDenied) {
     credentials_.reject(credentials);
     if (options_.pauses_logins && !credentials.empty() && token.error().is_refusal()) {
-      const auto bare =
-          scopes.empty() ? token : co_await fetch_token(*realm, challenge.value("service"), {}, credentials);
+      auto bare = token;
+      if (!scopes.empty()) bare = co_await fetch_token(*realm, challenge.value("service"), {}, credentials);
       if (!bare && bare.error().code == Code::kDenied) token.error().refused = Refused::kLogin;
     }
   }

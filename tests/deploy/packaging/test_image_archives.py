@@ -29,7 +29,7 @@ def unpack_image(layout: Path, folder: str) -> Root:
 
 def test_the_image_pushes_compressed_archives(work: str) -> None:
     root = unpack_image(Path(the_only(f"{work}/dist/*.oci")), f"{work}/image-archives")
-    assert os.listdir(root.path("usr/bin")) == ["kraken"]
+    assert sorted(os.listdir(root.path("usr/bin"))) == ["docker-credential-kraken", "kraken"]
     write(root.path("etc/kraken/node.yaml"), CONFIG)
     with running(root, KRAKEN, "node", "--config", "/etc/kraken/node.yaml", user=USER):
         wait_ready(root, KRAKEN)

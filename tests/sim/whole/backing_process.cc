@@ -2,9 +2,8 @@
 
 #include <fmt/format.h>
 
-#include <boost/asio/co_spawn.hpp>
-
 #include "src/node/blobs/backends/backing.h"
+#include "tests/support/spawn.h"
 
 namespace kraken::sim::whole {
 
@@ -12,9 +11,7 @@ using namespace metadata;
 using state::TaskKind;
 
 void spawn(VirtualLoop& loop, EventQueue& events, boost::asio::awaitable<void> task) {
-  boost::asio::co_spawn(loop.io, std::move(task), [](std::exception_ptr e) {
-    if (e) std::rethrow_exception(e);
-  });
+  net::spawn_on(loop.io, std::move(task));
   loop.turn(events);
 }
 

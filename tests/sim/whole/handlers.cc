@@ -1,6 +1,5 @@
 #include "tests/sim/whole/handlers.h"
 
-#include <boost/asio/co_spawn.hpp>
 #include <fmt/format.h>
 
 #include "src/node/metadata/client.h"
@@ -14,6 +13,7 @@
 #include "tests/sim/whole/old_images.h"
 #include "tests/sim/whole/port.h"
 #include "tests/sim/whole/undeleted_tags.h"
+#include "tests/support/spawn.h"
 
 namespace kraken::sim::whole {
 
@@ -91,7 +91,8 @@ net::Task<void> swap_tag(CallPtr call) {
   if (call->over) co_return fail(Code::kCancelled, "the client is gone");
   call->record().expect = found.row ? found.row->revision : 0;
   call->record().call = call->world.events.now();
-  auto result = co_await write_tag(call, found.row ? Expectation::at(found.row->revision) : Expectation::absent());
+  const Expectation expected = found.row ? Expectation::at(found.row->revision) : Expectation::absent();
+  auto result = co_await write_tag(call, expected);
   co_return result;
 }
 
@@ -282,9 +283,7 @@ void Handlers::start(Request request, Done done) {
   call->op = call->port.op = world_.history->begin(std::move(op));
   call->port.tags_alone = what >= What::kPushShared && what <= What::kUndeleted;
   world_.events.after(call->request.patience + ms(100), [call] { tell_client(*call, false); });
-  boost::asio::co_spawn(loop_->io, run(call, running_), [](std::exception_ptr e) {
-    if (e) std::rethrow_exception(e);
-  });
+  net::spawn_on(loop_->io, run(call, running_));
   ++*running_;
   loop_->turn(world_.events);
 }

@@ -66,9 +66,9 @@ net::Task<void> BackendCache::write_back(Digest digest, std::string place) {
   if (holders.empty()) co_return fail(Code::kUnavailable, "blob {}: all nodes that hold it are unreachable", digest);
   Turns turns(std::move(holders), place, outsiders_);
   while (const auto label = turns.next()) {
-    auto written =
-        co_await (*label == options_.self ? write_back_here(digest, place)
-                                          : peers_.command(*label, api::kBetweenNodes.write_back({digest, place})));
+    auto writing = *label == options_.self ? write_back_here(digest, place)
+                                           : peers_.command(*label, api::kBetweenNodes.write_back({digest, place}));
+    auto written = co_await std::move(writing);
     if (!written && written.error().code == Code::kOverloaded) co_return written;
     // The record exists, so it is this holder's file that is missing.
     if (!written && written.error().code == Code::kNotFound) written.error().code = Code::kUnavailable;
@@ -116,9 +116,9 @@ net::Task<void> BackendCache::refresh(std::string name, Digest digest, Duration 
   const auto request = api::kBetweenNodes.refresh({digest, name, patience_ms});
   Turns turns = turns_of(fetchers(digest), name);
   while (const auto label = turns.next()) {
-    auto got =
-        co_await (*label == options_.self ? refresh_here(name, digest, patience)
-                                          : resources_.while_responding(*label, peers_.command(*label, request)));
+    auto fetching = *label == options_.self ? refresh_here(name, digest, patience)
+                                            : resources_.while_responding(*label, peers_.command(*label, request));
+    auto got = co_await std::move(fetching);
     if (turns.take(got)) co_return got;
   }
   co_return turns.failure();

@@ -56,8 +56,8 @@ net::Task<void> BackendCache::fetch(Fetch& fetch) {
   const std::uint64_t bytes = fetch.session->received;
   counters().refreshed_bytes.add(static_cast<double>(bytes));
   // A continued fetch has not seen all of this backend's object.
-  const auto noted =
-      fetch.is_continued && place.is_written ? Result<>() : co_await note_source(place, metadata_, digest);
+  Result<> noted;
+  if (!fetch.is_continued || !place.is_written) noted = co_await note_source(place, metadata_, digest);
   if (!noted) log::warn("blobs.refreshed_not_noted", "digest={} error=\"{}\"", digest, noted.error().detail);
   log::info("blobs.refreshed", "digest={} bytes={} backend={}", digest, bytes, place.name);
   co_return Result<>();

@@ -119,9 +119,10 @@ net::Task<SourcePtr> BackendCache::open_at_fetcher(std::string name, Digest dige
   Turns turns = turns_of(fetchers(digest), name);
   while (const auto label = turns.next()) {
     const bool is_here = *label == options_.self;
-    auto opened = co_await (
-        is_here ? open_coming_here(name, digest, offset, length)
-                : resources_.while_responding(*label, peers_.open_coming(*label, name, digest, offset, length)));
+    auto opening = is_here
+                       ? open_coming_here(name, digest, offset, length)
+                       : resources_.while_responding(*label, peers_.open_coming(*label, name, digest, offset, length));
+    auto opened = co_await std::move(opening);
     if (!turns.take(opened)) continue;
     if (is_here) co_return opened;
     if (relays != nullptr) *relays = true;

@@ -21,8 +21,9 @@ net::Task<metadata::BlobRow> Reader::record(Checked blob, Consistency consistenc
   KR_CO_TRY(auto in, member(blob.permit));
   if (consistency == Consistency::kStale) {
     constexpr auto kLocal = metadata::Read::kLocal;
-    auto found = co_await (in ? metadata_.blobs.get_in(*in, blob.digest, kLocal)
-                              : metadata_.blobs.get(blob.digest, false, kLocal));
+    auto reading =
+        in ? metadata_.blobs.get_in(*in, blob.digest, kLocal) : metadata_.blobs.get(blob.digest, false, kLocal);
+    auto found = co_await std::move(reading);
     if (found && found->readable()) co_return *std::move(found->row);
   }
   co_return co_await stored_.record(blob.digest, std::move(in));
@@ -45,8 +46,8 @@ net::Task<bool> Reader::admit(Checked blob) {
 
 net::Task<std::uint64_t> Reader::renew(Checked blob) {
   KR_CO_TRY(const auto in, member(blob.permit));
-  KR_CO_TRY(const auto row,
-            co_await (in ? metadata_.blobs.touch_in(*in, blob.digest) : metadata_.blobs.touch(blob.digest)));
+  auto touching = in ? metadata_.blobs.touch_in(*in, blob.digest) : metadata_.blobs.touch(blob.digest);
+  KR_CO_TRY(const auto row, co_await std::move(touching));
   if (metadata::is_lost(row))
     co_return fail(Code::kNotFound, "blob {}: all replicas are lost; push it again", blob.digest);
   co_return row.size;
@@ -132,7 +133,8 @@ net::Task<SourcePtr> Reader::from_backend(Checked blob, ReadOptions options, std
     // A blob of unknown size has to be whole first.
     if (coming || coming.error().code != Code::kPending) co_return coming;
   }
-  KR_CO_CHECK(co_await fetch(blob, error, options.waits ? kRefreshMax : Duration::zero()));
+  const Duration patience = options.waits ? kRefreshMax : Duration::zero();
+  KR_CO_CHECK(co_await fetch(blob, error, patience));
   KR_CO_TRY(auto in, member(blob.permit));
   co_return co_await stored_.open(blob.digest, attempt.offset, attempt.length, std::move(in));
 }

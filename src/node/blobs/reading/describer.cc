@@ -42,7 +42,8 @@ net::Task<std::vector<Result<TorrentInfo>>> until_found(std::vector<net::Task<To
   for (std::size_t i = 0; i < requests.size(); ++i)
     scope.spawn("blobs.search", responses.receive(i, std::move(requests[i])));
   const auto waited = co_await responses.settled.wait(seen, timeout);
-  std::ignore = co_await scope.stop(waited ? kOtherSourcesWait : Duration::zero());
+  const Duration drain = waited ? kOtherSourcesWait : Duration::zero();
+  std::ignore = co_await scope.stop(drain);
   if (!waited && waited.error().code == Code::kCancelled) co_return std::unexpected(waited.error());
   co_return std::move(responses.in_order);
 }
@@ -63,8 +64,8 @@ net::Task<std::optional<metadata::BlobRow>> Describer::record(std::string name, 
     in = *std::move(repository);
   }
   constexpr auto kLocal = metadata::Read::kLocal;
-  const auto local =
-      co_await (in ? metadata_.blobs.get_in(*in, digest, kLocal) : metadata_.blobs.get(digest, false, kLocal));
+  auto reading = in ? metadata_.blobs.get_in(*in, digest, kLocal) : metadata_.blobs.get(digest, false, kLocal);
+  const auto local = co_await std::move(reading);
   const auto seen = local && local->readable() ? local->row : std::nullopt;
   if (only_local || (seen && !is_evicted(*seen))) co_return seen;
   auto current = co_await reader_.record(digest, std::move(in));
@@ -105,7 +106,11 @@ net::Task<TorrentInfo> Describer::describe(std::string name, Digest digest, Hash
   const auto polls = ++polls_;
   const auto slept = co_await net::sleep_for(
       std::clamp(polls * kGatherPerPoll, std::min(polls * kGatherPerFirstPoll, kGatherUsual), HashFeed::kPollMax));
-  auto info = slept ? co_await watch->feed.read(query) : std::unexpected(slept.error());
+  Result<TorrentInfo> info;
+  if (slept)
+    info = co_await watch->feed.read(query);
+  else
+    info = std::unexpected(slept.error());
   --polls_;
   // A download that has begun must not end because its source is slow to respond.
   if (!info && info.error().code == Code::kNotFound && watch->is_incomplete) info.error().code = Code::kUnavailable;
@@ -146,7 +151,8 @@ net::Task<void> Describer::follow(Watch& watch, Search& search) {
   for (int searches = 0; is_read();) {
     const bool is_new = search.source.empty();
     search.request.query = {.known = watch.feed.hashes(), .waits = has_begun && !is_new};
-    auto info = co_await (is_new ? find_source(search) : ask(search.source, search.request, goes_on));
+    auto asking = is_new ? find_source(search) : ask(search.source, search.request, goes_on);
+    auto info = co_await std::move(asking);
     if (watch.feed.hashes() > search.request.query.known) searches = 0;
     if (info) {
       const bool is_final = !info->growth;

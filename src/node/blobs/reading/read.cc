@@ -87,7 +87,8 @@ net::Task<content::SourcePtr> ReplicaReader::from_file(Digest digest, bool is_ho
 /// Does not wait for a holder that hangs, unless it is the last.
 net::Task<content::SourcePtr> ReplicaReader::from_holder(Digest digest, std::uint64_t size, std::string label, bool is_last, content::Attempt& attempt) {
   auto request = peers_.open(label, digest, size, {attempt.offset, attempt.length.value_or(size - attempt.offset)});
-  auto source = co_await (is_last ? std::move(request) : resources_.while_responding(label, std::move(request)));
+  auto opening = is_last ? std::move(request) : resources_.while_responding(label, std::move(request));
+  auto source = co_await std::move(opening);
   if (source && !is_last) co_return std::make_unique<Remote>(*std::move(source), resources_, std::move(label));
   if (source || source.error().code == Code::kCancelled) co_return source;
   attempt.reasons += fmt::format("; {}: {}", label, source.error().detail);

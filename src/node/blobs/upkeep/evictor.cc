@@ -124,8 +124,9 @@ net::Task<> Evictor::evict_all(std::vector<blob::Cached> victims) {
 }
 
 net::Task<std::uint64_t> Evictor::evict(blob::Cached blob, Evictable what) {
-  const auto evicted =
-      co_await (strays_.contains(blob.digest) ? evict_stray(blob.digest, what) : blobs_.cache.evict(blob.digest, what));
+  auto evicting =
+      strays_.contains(blob.digest) ? evict_stray(blob.digest, what) : blobs_.cache.evict(blob.digest, what);
+  const auto evicted = co_await std::move(evicting);
   if (evicted || evicted.error().code == Code::kCancelled) co_return evicted;
   const Error& error = evicted.error();
   if (error.code == Code::kOutcomeUnknown) strays_.add(blob.digest);

@@ -28,7 +28,8 @@ net::Task<Placement::State> Placement::of(Digest digest) {
 }
 
 net::Task<bool> Placement::present(Digest digest, std::optional<Repository> in) {
-  auto row = co_await (in ? metadata_.blobs.touch_in(*in, digest) : metadata_.blobs.touch(digest));
+  auto touching = in ? metadata_.blobs.touch_in(*in, digest) : metadata_.blobs.touch(digest);
+  auto row = co_await std::move(touching);
   if (!row && row.error().code == Code::kNotFound) co_return false;
   if (!row) co_return std::unexpected(std::move(row).error());
   KR_CO_TRY(const auto have, co_await replicas_.who_has(digest, row->holders));

@@ -141,9 +141,9 @@ net::Task<void> overwrite_metainfo(Shared context, http::Exchange& exchange) {
   }
   KR_CO_TRY(const auto known, co_await context->blobs.reader.metainfo(digest));
   const bool same = known->metainfo.piece_length == piece_length;
-  co_return co_await api::reply_text(exchange, same ? std::string()
-           : fmt::format("cannot change the piece length of {} from {} bytes: its infohash is in use",
-                         digest.str(), known->metainfo.piece_length), same ? 200 : 409);
+  if (same) co_return co_await api::reply_text(exchange, "", 200);
+  co_return co_await api::reply_text(exchange, fmt::format("cannot change the piece length of {} from {} bytes: its infohash is in use",
+                                                           digest.str(), known->metainfo.piece_length), 409);
 }
 
 net::Task<void> prefetch(Shared context, http::Exchange& exchange) {

@@ -51,7 +51,8 @@ class FaultyNode {
   net::Task<void> serve(http::Handler inner, http::Exchange& exchange) {
     const bool is_tag = exchange.request().path.starts_with("/tags/");
     tag_requests += is_tag ? 1 : 0;
-    KR_CO_CHECK(co_await net::sleep_for(fault_ == Fault::kFrozen ? 1h : kLatency * slowdown.load()));
+    const Duration delay = fault_ == Fault::kFrozen ? 1h : kLatency * slowdown.load();
+    KR_CO_CHECK(co_await net::sleep_for(delay));
     if (fault_ == Fault::kFailing) co_return fail(Code::kUnavailable, "no quorum");
     if (fault_ == Fault::kBusy) co_return fail(Code::kOverloaded, "overloaded");
     if (fault_ == Fault::kBackendRefuses && is_tag)

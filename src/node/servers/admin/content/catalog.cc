@@ -96,8 +96,8 @@ net::Task<api::RepositoryList> list_repositories(StoredNames stored_names, Catal
   std::string last_visible;  // a cursor must not reveal any other name
   bool more = true;
   for (int scans = 0; more && !is_full() && scans < kScansMax; ++scans) {
-    KR_CO_TRY(const auto page,
-              co_await catalog.stored_repositories(search.after, scans == 0 && search.q.empty() ? limit : kPageMax));
+    const auto count = scans == 0 && search.q.empty() ? limit : kPageMax;
+    KR_CO_TRY(const auto page, co_await catalog.stored_repositories(search.after, count));
     more = page.more;
     for (const Repository& repository : page.repositories) {
       search.after = repository.str();

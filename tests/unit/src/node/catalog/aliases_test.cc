@@ -4,10 +4,10 @@
 
 #include <gtest/gtest.h>
 
-#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
 
 #include "src/node/catalog/lookup.h"
+#include "tests/support/spawn.h"
 #include "tests/unit/src/node/metadata/fake_port.h"
 
 namespace kraken::metadata::test {
@@ -20,14 +20,7 @@ class Aliases : public testing::Test {
  protected:
   template <class T>
   Result<T> run(net::Task<T> task) {
-    std::optional<Result<T>> out;
-    boost::asio::co_spawn(loop_, std::move(task), [&out](std::exception_ptr exception, Result<T> result) {
-      ASSERT_FALSE(exception);
-      out.emplace(std::move(result));
-    });
-    loop_.restart();
-    loop_.run();
-    return out ? *std::move(out) : Result<T>(fail(Code::kInternal, "the task did not end"));
+    return net::run_to_end(loop_, std::move(task));
   }
 
   const Repository repository = Repository::parse("library/app").value();

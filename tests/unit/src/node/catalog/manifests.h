@@ -3,12 +3,12 @@
 
 #include <gtest/gtest.h>
 
-#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
 #include <map>
 #include <set>
 
 #include "src/node/catalog/catalog.h"
+#include "tests/support/spawn.h"
 #include "tests/unit/src/node/metadata/fake_port.h"
 
 namespace kraken::metadata::test {
@@ -24,14 +24,7 @@ class Manifests : public testing::Test {
  protected:
   template <class T>
   Result<T> run(net::Task<T> task) {
-    std::optional<Result<T>> out;
-    boost::asio::co_spawn(loop_, std::move(task), [&out](std::exception_ptr exception, Result<T> result) {
-      ASSERT_FALSE(exception);
-      out.emplace(std::move(result));
-    });
-    loop_.restart();
-    loop_.run();
-    return out ? *std::move(out) : Result<T>(fail(Code::kInternal, "the task did not end"));
+    return net::run_to_end(loop_, std::move(task));
   }
 
   /// In the cluster, and no repository's.

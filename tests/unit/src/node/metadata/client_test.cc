@@ -4,7 +4,6 @@
 
 #include <gtest/gtest.h>
 
-#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
 
 #include "src/base/rng.h"
@@ -12,6 +11,7 @@
 #include "src/node/catalog/manifest_push.h"
 #include "src/node/metadata/ref_sweeper.h"
 #include "tests/unit/src/node/metadata/fake_port.h"
+#include "tests/support/spawn.h"
 
 namespace kraken::metadata::test {
 namespace {
@@ -32,14 +32,7 @@ class MetadataClient : public testing::Test {
  protected:
   template <class T>
   Result<T> run(net::Task<T> task) {
-    std::optional<Result<T>> out;
-    boost::asio::co_spawn(loop_, std::move(task), [&out](std::exception_ptr exception, Result<T> result) {
-      ASSERT_FALSE(exception);
-      out.emplace(std::move(result));
-    });
-    loop_.restart();
-    loop_.run();
-    return out ? *std::move(out) : Result<T>(fail(Code::kInternal, "the task did not end"));
+    return net::run_to_end(loop_, std::move(task));
   }
 
   MetaInfo metainfo(const Digest& of, std::uint64_t piece_length = 4) {

@@ -5,13 +5,13 @@
 
 #include <gtest/gtest.h>
 
-#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
 #include <map>
 
 #include "src/core/manifest.h"
 #include "src/node/catalog/catalog.h"
 #include "src/node/metadata/client_ask.h"
+#include "tests/support/spawn.h"
 #include "tests/unit/src/node/metadata/fake_port.h"
 
 namespace kraken::migrations {
@@ -24,14 +24,7 @@ class UpgradeWalkTest : public ::testing::Test {
  protected:
   template <class T>
   Result<T> run(net::Task<T> task) {
-    std::optional<Result<T>> out;
-    boost::asio::co_spawn(context_, std::move(task), [&out](std::exception_ptr exception, Result<T> result) {
-      ASSERT_FALSE(exception);
-      out.emplace(std::move(result));
-    });
-    context_.restart();
-    context_.run();
-    return out ? *std::move(out) : Result<T>(fail(Code::kInternal, "the task did not end"));
+    return net::run_to_end(context_, std::move(task));
   }
 
   /// By an entry that adds no collection task.

@@ -4,10 +4,10 @@
 
 #include <gtest/gtest.h>
 
-#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
 #include <set>
 
+#include "tests/support/spawn.h"
 #include "tests/unit/src/node/metadata/fake_port.h"
 
 namespace kraken::upkeep {
@@ -19,14 +19,7 @@ class GarbageRun : public ::testing::Test {
  protected:
   template <class T>
   Result<T> run(net::Task<T> task) {
-    std::optional<Result<T>> out;
-    boost::asio::co_spawn(context_, std::move(task), [&out](std::exception_ptr exception, Result<T> result) {
-      ASSERT_FALSE(exception);
-      out.emplace(std::move(result));
-    });
-    context_.restart();
-    context_.run();
-    return out ? *std::move(out) : Result<T>(fail(Code::kInternal, "the task did not end"));
+    return net::run_to_end(context_, std::move(task));
   }
 
   void push_blob(const std::string& content) {

@@ -6,13 +6,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
 #include <set>
 
 #include "src/node/catalog/catalog.h"
 #include "src/node/upkeep/pull_notes.h"
 #include "src/node/upkeep/repository_removal.h"
+#include "tests/support/spawn.h"
 #include "tests/unit/clocks.h"
 #include "tests/unit/src/node/metadata/fake_port.h"
 #include "tests/unit/src/node/policy/snapshots.h"
@@ -34,14 +34,7 @@ class RetentionTest : public ::testing::Test {
  protected:
   template <class T>
   Result<T> run(net::Task<T> task) {
-    std::optional<Result<T>> out;
-    boost::asio::co_spawn(context_, std::move(task), [&out](std::exception_ptr exception, Result<T> result) {
-      ASSERT_FALSE(exception);
-      out.emplace(std::move(result));
-    });
-    context_.restart();
-    context_.run();
-    return out ? *std::move(out) : Result<T>(fail(Code::kInternal, "the task did not end"));
+    return net::run_to_end(context_, std::move(task));
   }
 
   static Repository repository(std::string_view name) { return Repository::parse(name).value(); }
