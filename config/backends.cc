@@ -93,7 +93,7 @@ Fields type_fields() {
 /// Validates the settings that were read from `tree`, and completes the entry from them.
 void finish_settings(Backend& entry, const Tree& tree, const ErrorScope& scope) {
   const auto of_type = [&entry](auto& settings) -> BackendCheck {
-    if constexpr (requires { check(settings, entry.type); }) return check(settings, entry.type);
+    if constexpr (requires { check(settings, ""); }) return check(settings, entry.type);
     return {};
   };
   BackendCheck checked = std::visit(of_type, entry.settings);

@@ -17,8 +17,9 @@ std::string normal_directory(const std::filesystem::path& path) {
 
 /// The service and root of a backend, whatever `name` it was given.
 std::string storage_root(Backend backend) {
+  // GCC 16 takes a requires-expression for false if it names a captured variable, such as `backend`.
   const auto name = [&](auto& settings) -> std::string {
-    if constexpr (requires { check(settings, backend.type); }) return check(settings, backend.type).name;
+    if constexpr (requires { check(settings, ""); }) return check(settings, backend.type).name;
     return {};
   };
   return normal_directory(std::visit(name, backend.settings));

@@ -7,7 +7,8 @@ from pathlib import Path
 def hooks(program: str | Path, *options: str) -> set[str]:
     symbols = subprocess.check_output(["nm", "--format=just-symbols", *options, program], text=True).split()
     assert symbols
-    return {name for name in symbols if "active_mutant" in name or "before_abort" in name}
+    # mold names the slot that holds a symbol's address after the symbol, even if that address is null.
+    return {name for name in symbols if ("active_mutant" in name or "before_abort" in name) and not name.endswith("$got")}
 
 
 def test_only_simulators_can_activate_a_mutant(kraken: str, build: Path) -> None:
