@@ -104,9 +104,21 @@ if(KRAKEN_SANITIZE MATCHES "thread")
   target_compile_definitions(kraken_options INTERFACE BOOST_ASIO_DISABLE_FENCED_BLOCK)
 endif()
 
+# GCC 16's standard library may be in no directory that the loader searches. Packages bring a copy (packaging/bundle.py).
+if(NOT CMAKE_CROSSCOMPILING)
+  separate_arguments(flags NATIVE_COMMAND "${CMAKE_CXX_FLAGS}")
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${flags} -print-file-name=libstdc++.so OUTPUT_VARIABLE library OUTPUT_STRIP_TRAILING_WHITESPACE)
+  file(REAL_PATH ${library} library)
+  cmake_path(GET library PARENT_PATH directory)
+  target_link_options(kraken_options INTERFACE LINKER:-rpath,${directory})
+endif()
+
 find_program(KRAKEN_CCACHE ccache)
 if(KRAKEN_CCACHE)
   # Paths are hashed relative to the checkout, so that all clones on a machine share what one has compiled.
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1
+  # ccache shares a precompiled header only if it knows the compiler for GCC, and cannot tell that from the name `c++`.
+  string(REPLACE GNU gcc type ${CMAKE_CXX_COMPILER_ID})
+  string(TOLOWER ${type} type)
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_COMPILERTYPE=${type} CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1
     CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime CCACHE_DEPEND=1 ${KRAKEN_CCACHE})
 endif()

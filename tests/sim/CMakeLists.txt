@@ -40,14 +40,12 @@ endif()
 add_dependencies(kraken_simulators raft_sim kraken_sim)
 add_test(NAME sim_nodes_seeds COMMAND kraken_sim --from 1 --count ${seeds})
 set_tests_properties(sim_nodes_seeds PROPERTIES TIMEOUT 1800 LABELS sim COST 500)
-add_test(NAME sim_nodes_seeds_more COMMAND kraken_sim --from 501 --count 500)
-set_tests_properties(sim_nodes_seeds_more PROPERTIES TIMEOUT 3600 LABELS "sim;full")
-add_test(NAME sim_nodes_seeds_long COMMAND kraken_sim --from 1001 --count 1000)
+add_test(NAME sim_nodes_seeds_long COMMAND kraken_sim --from 501 --count 1500)
 set_tests_properties(sim_nodes_seeds_long PROPERTIES TIMEOUT 3600 LABELS "sim;long")
 add_test(NAME sim_nodes_mutants_sample COMMAND kraken_sim --mutants --count 2000
   --only vote_before_sync,session_executes_twice,applied_not_in_batch,entry_unchecked,frame_unchecked,cas_ignores_revision,snapshot_misses_family,wiped_keeps_id,there_is_proof,tag_first,collects_needed,collects_marked)
-set_tests_properties(sim_nodes_mutants_sample PROPERTIES TIMEOUT 1800 LABELS "sim;mutants;full")
+set_tests_properties(sim_nodes_mutants_sample PROPERTIES TIMEOUT 1800 LABELS "sim;mutants;long")
 # One mutant for each of the engine's mechanisms, and each bug that it once had.
 add_test(NAME sim_engine_mutants COMMAND kraken_sim --mutants --count 2000
   --only relay_misaddressed,held_without_limit,fence_not_stored,skips_newer_entry,repair_skips_journal,forms_before_sync,fenced_withholds_rows,fenced_never_leads,lost_sync_reported_once,compacts_during_install,handshake_before_sync,idle_reads_never_expire,request_ids_reused,unreadable_ring_ignored,resumes_destroyed)
-set_tests_properties(sim_engine_mutants PROPERTIES TIMEOUT 1800 LABELS "sim;mutants;full")
+set_tests_properties(sim_engine_mutants PROPERTIES TIMEOUT 1800 LABELS "sim;mutants;long")
