@@ -120,5 +120,5 @@ if(KRAKEN_CCACHE)
   string(REPLACE GNU gcc type ${CMAKE_CXX_COMPILER_ID})
   string(TOLOWER ${type} type)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_COMPILERTYPE=${type} CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1
-    CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime CCACHE_DEPEND=1 ${KRAKEN_CCACHE})
+    CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1 ${KRAKEN_CCACHE})
 endif()

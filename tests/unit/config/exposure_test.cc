@@ -86,7 +86,7 @@ TEST_F(Exposure, WhatIsUnclearIsRefusedWithTheWayOn) {
   const std::vector<ExposureCase> cases{
       {kOtherHosts + kPlainHttp, "instead, remove tls.server.disabled"},
       {kOtherHosts + kPlainHttp, "`access: {open: true}`"},
-      {kOtherHosts + kPlainHttp, "KRAKEN_OPEN=true"},
+      {kOtherHosts + kPlainHttp, "set access.open: true"},
       {kOtherHosts + "tls: {dir: /tls, server: {disabled: true}}", "access.open"},
       {kOtherHosts + "tls: {dir: /tls, client: {disabled: true}}", "remove tls.client.disabled"},
       {kOtherHosts + kOpenKey + "tls: {cas: [/ca.crt]}", "names no certificate"},
