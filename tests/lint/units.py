@@ -18,12 +18,18 @@ class Unit:
     command: tuple[str, ...]  # the compiler and its options, without the input and the output
 
 
+def is_generated(file: Path, build: Path) -> bool:
+    """Whether the unit is, or includes, a source file that the build writes."""
+    sources = [file, *(file.parent / name for name in INCLUDE.findall(file.read_text(encoding="utf-8")))] if file.exists() else [file]
+    return any(source.resolve().is_relative_to(build / "generated") for source in sources)
+
+
 def units_of(build: Path) -> list[Unit]:
     entries = json.loads((build / "compile_commands.json").read_text(encoding="utf-8"))
     return [
         Unit(Path(entry["file"]), Path(entry["directory"]), tuple(shlex.split(entry["command"].rpartition(" -o ")[0])))
         for entry in entries
-        if "kraken_precompiled" not in entry["output"] and not Path(entry["file"]).is_relative_to(build / "generated")
+        if "kraken_precompiled" not in entry["output"] and not is_generated(Path(entry["file"]), build)
     ]
 
 

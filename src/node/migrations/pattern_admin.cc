@@ -10,8 +10,8 @@ namespace {
 /// Version 5 brought team administrators. A cluster that skipped it reached version 6 without them.
 bool had_team_admins(std::uint32_t version, bool has_record) { return version == 5 || (version == 6 && has_record); }
 
-Result<bool> has_setting(const kv::View& store, std::string name) {
-  KR_TRY(const auto row, metadata::state::kSettings.get(store, metadata::kSystemShard, {std::move(name)}));
+Result<bool> has_setting(const kv::View& store, const std::string& name) {
+  KR_TRY(const auto row, metadata::state::kSettings.get(store, metadata::kSystemShard, {name}));
   return row.has_value();
 }
 

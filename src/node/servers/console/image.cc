@@ -10,9 +10,10 @@
 #include "src/node/upkeep/pull_record.h"
 
 namespace kraken::console {
-namespace {
 
 using json = nlohmann::ordered_json;
+
+namespace {
 
 constexpr std::uint64_t kConfigBytesMax = 1 << 20;
 constexpr Duration kBackendTimeout = std::chrono::seconds(5);
